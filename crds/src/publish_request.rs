@@ -115,6 +115,10 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(length(chars, min = 1, max = 64))]
         pub amends: Option<String>,
+        /// ID of the published request that this one takes back. `kubectl confman revert` sets it. Needs cluster version 7.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(length(chars, min = 1, max = 64))]
+        pub reverts: Option<String>,
         /// User names of the people on whose behalf the request is submitted. They cannot approve it.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(extend("x-kubernetes-list-type" = "set"))]

@@ -1,19 +1,20 @@
 //! The three-way merge of values: text by line, and JSON objects by member.
 
+mod change;
 #[cfg(test)]
 mod line_tests;
-mod words;
+mod markers;
 
 use std::collections::BTreeMap;
 
 use confman_core::json::{Json, JsonNode, pointer_token};
 use confman_core::value::{ConfigValue, ValueType};
-use confman_formats::merge::try_merge_lines;
-use diffy::{ConflictStyle, IncompleteHunkStyle, MergeOptions};
+use confman_formats::merge::merge_with_markers;
 
+pub(crate) use self::change::ValueEdit;
 use crate::budget::large_work;
 
-/// Longer texts are not merged, since the time can grow with the square of their lines.
+/// Longer texts are not merged.
 pub(crate) const MAX_LINES: usize = 10_000;
 const MAX_CONFLICTS: usize = 100;
 
@@ -44,57 +45,6 @@ pub(crate) fn merge(base: Option<&ConfigValue>, ours: &ConfigValue, theirs: &Con
     }
 }
 
-/// Makes the change from `before` to `after` in `current`. Like [`merge`], but neighbouring lines do not conflict.
-pub(crate) fn merge_change(before: Option<&ConfigValue>, after: &ConfigValue, current: &ConfigValue) -> Option<Merged> {
-    merge_neighbours(before, after, current, |_| false)
-}
-
-fn merge_neighbours(
-    base: Option<&ConfigValue>,
-    ours: &ConfigValue,
-    theirs: &ConfigValue,
-    keeps_ours: fn([&str; 3]) -> bool,
-) -> Option<Merged> {
-    let merged = merge(base, ours, theirs)?;
-    if merged.conflicts.is_empty() {
-        return Some(merged);
-    }
-    let sides = [base?, ours, theirs];
-    let resolved = large_work::run_on(sides, || {
-        let [base, ours, theirs] = sides.map(ConfigValue::json_string);
-        let (base, ours, theirs) = (base?, ours?, theirs?);
-        ConfigValue::from_text(&try_merge_lines(&base, &ours, &theirs, keeps_ours)?).ok()
-    });
-    Some(resolved.map_or(merged, |value| Merged {
-        value,
-        conflicts: Vec::new(),
-    }))
-}
-
-/// Takes the change from `before` to `after` out of `current`. Settings and members whose value has nothing of that
-/// change by now keep it. Returns `None` on a conflict. The values must not be secrets.
-pub(crate) fn merge_inverse(before: &ConfigValue, after: &ConfigValue, current: &ConfigValue) -> Option<ConfigValue> {
-    let merged = merge_neighbours(Some(after), current, before, |[changed, later, original]| {
-        !words::has_words_of_change(original, changed, later)
-    })?;
-    let is_resolved = merged.conflicts.is_empty()
-        || (current.value_type() == ValueType::Json && !keeps_part_of_change(before, after, &merged.value));
-    is_resolved.then_some(merged.value)
-}
-
-/// Returns whether `later` still has some of the change from `before` to `after`, even in a line that it has edited.
-pub(crate) fn keeps_part_of_change(before: &ConfigValue, after: &ConfigValue, later: &ConfigValue) -> bool {
-    let sides = [before, after, later];
-    if !matches!(later.value_type(), ValueType::String | ValueType::Json) || later == before {
-        return false;
-    }
-    large_work::run_on(sides, || {
-        let [before, after, later] =
-            sides.map(|side| side.json_string().map_or_else(|| side.to_json_text(), String::from));
-        words::has_words_of_change(&before, &after, &later)
-    })
-}
-
 /// Returns 0 for a value that is not text.
 pub(crate) fn count_lines(value: &ConfigValue) -> usize {
     value.json_string().map_or(0, |text| text.lines().count())
@@ -111,15 +61,9 @@ fn merge_text(sides: [&ConfigValue; 3]) -> Option<Merged> {
     if !(2..=MAX_LINES).contains(&longest) {
         return None;
     }
-    let mut options = MergeOptions::new();
-    options
-        .set_conflict_style(ConflictStyle::Merge)
-        .set_incomplete_hunk_style(IncompleteHunkStyle::Git);
-    let (text, conflicts) = match options.merge(&base, &ours, &theirs) {
-        Ok(text) => (text, Vec::new()),
-        Err(text) => (text, vec![String::new()]),
-    };
-    let value = ConfigValue::from_text(&text).ok()?;
+    let merged = merge_with_markers(&base, &ours, &theirs);
+    let conflicts = merged.has_conflicts.then(String::new).into_iter().collect();
+    let value = ConfigValue::from_text(&merged.text).ok()?;
     Some(Merged { value, conflicts })
 }
 

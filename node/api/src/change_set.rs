@@ -17,7 +17,7 @@ use crate::terms::with_terms;
 
 with_terms! {
     body:
-    /// Submits a change set: one review publishes all of its keys or none. Give exactly one of `changes`, `reverts` and `restoreTo`.
+    /// Submits a change set: one review publishes all of its keys or none. Give `changes`, `reverts` or `restoreTo`.
     #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
     #[serde(rename_all = "camelCase", deny_unknown_fields)]
     #[garde(allow_unvalidated)]
@@ -29,6 +29,7 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub changes: Option<Vec<KeyChangeBody>>,
         /// ID of a published request to revert. Later edits are kept; if they conflict, the problem lists `conflicts`.
+        /// With `changes`, as a dry run returned them, it only records what they revert.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>)]
         pub reverts: Option<RequestId>,

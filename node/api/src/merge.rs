@@ -70,7 +70,7 @@ pub struct MergeView {
     pub request: Option<RequestId>,
 }
 
-/// A file in which later edits conflict with a revert.
+/// A file that conflicts with a revert or promotion.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ConflictedFile {
@@ -79,12 +79,14 @@ pub struct ConflictedFile {
     pub key: ConfigKey,
     /// The version that the key must still have when the resolved text is submitted.
     pub expected_version: u64,
-    /// The whole file. In a problem it has conflict markers: `ours` is the current text, and `theirs` the reverted one.
+    /// The whole file. From the nodes it has conflict markers: `ours` is the current text, and `theirs` the proposed one.
     pub text: String,
 }
 
 /// The line that begins a conflict in merged text.
 pub const CONFLICT_START: &str = "<<<<<<< ours";
+/// The line between the two sides of a conflict.
+pub const CONFLICT_MIDDLE: &str = "=======";
 /// The line that ends a conflict in merged text.
 pub const CONFLICT_END: &str = ">>>>>>> theirs";
 

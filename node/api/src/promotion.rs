@@ -9,6 +9,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::delivery::DeliveryView;
+use crate::merge::ConflictedFile;
 
 /// Names the values, or the published request, to promote.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
@@ -38,6 +39,9 @@ pub struct PromotionSourceView {
     pub summary: String,
     /// With `request`: what it did to each key.
     pub edits: Vec<PromotedEdit>,
+    /// With `request`: its reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 /// How far a value got at its source.
@@ -56,7 +60,7 @@ pub struct PromotedEdit {
     /// Name of the key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
-    /// The permanent value that it replaced, own or inherited. Absent for a new key.
+    /// The last good value before it, own or inherited. Absent for a new key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<PromotedValue>,
     /// The value that it published. Absent for a deletion.
@@ -99,7 +103,7 @@ impl PromotedValue {
     }
 }
 
-/// A request's edits, to merge with the permanent values of another namespace.
+/// A request's edits, to merge with the last good values of another namespace.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -136,6 +140,9 @@ pub struct PromotedChangeView {
     pub after: Option<PromotedValue>,
     /// The target's own live version; 0 for none.
     pub expected_version: u64,
+    /// The value that it was merged with, if the published one has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_good: Option<PromotedValue>,
 }
 
 /// An edit that cannot be merged.
@@ -148,4 +155,7 @@ pub struct PromotionConflictView {
     pub message: String,
     /// The parts that conflict, between conflict markers: first the request's, then the target's. It can be empty.
     pub excerpt: String,
+    /// For a file: all of it with conflict markers, to resolve and submit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<ConflictedFile>,
 }

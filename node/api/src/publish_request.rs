@@ -239,6 +239,10 @@ impl WaitingView {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReviewView {
+    /// ID of the request that this one takes back. Recorded from cluster version 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub reverts: Option<RequestId>,
     /// The diff against the permanent value (own or inherited), or against the governance in effect. Absent once that
     /// version is no longer retained, and for a decided governance change. For a change set, each path begins with the
     /// key, and the entry of a secret has no content.

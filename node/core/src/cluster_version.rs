@@ -88,6 +88,11 @@ pub enum Feature {
     Deploys,
     /// The automatic undo of a change outlasts its undo window until a rollout has tested it.
     LateUndo,
+    /// A change is a set of edits at places, approver rules compare with the last good value, and only its own delivery
+    /// clears the failure of a version.
+    Places,
+    /// A revert records which request it takes back.
+    RecordedReverts,
 }
 
 impl Feature {
@@ -128,7 +133,7 @@ impl Feature {
             | Self::SpringSettings
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
-            Self::Deploys | Self::LateUndo => 7,
+            Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts => 7,
         }
     }
 

@@ -76,6 +76,9 @@ pub struct RequestSpec {
     /// The unpublished request of which this is the next revision. It is withdrawn if it is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amends: Option<RequestId>,
+    /// The published request that this one takes back. It grants nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reverts: Option<RequestId>,
 }
 
 impl RequestSpec {

@@ -19,8 +19,8 @@ use std::net::IpAddr;
 
 pub use self::batch::{Batch, Choice, waits_for_ancestor};
 pub use self::held_values::HeldValues;
-pub use self::skipped::was_skipped;
-pub(crate) use self::skipped::{skipped_row, untested_row, was_untested};
+pub(crate) use self::skipped::{skipped_row, untested_row};
+pub use self::skipped::{was_skipped, was_untested};
 use crate::ids::{NamespacePath, RequestId, Timestamp};
 pub use crate::namespace::rollout_record::{
     Attempt, BaseVersions, HeldChange, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind,

@@ -12,7 +12,8 @@ pub struct Warning {
     /// Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
     /// `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort`,
     /// `MixedList`, `InvalidReference`, `FailedBefore`, `ReplacesTemporary`, `ReplacesActivation`, `WasTemporary`,
-    /// `ReplacesUnfinished`, `DisarmsStandby`, `OtherSpelling` or `TooManyWarnings`. Later versions may add codes.
+    /// `ReplacesUnfinished`, `DisarmsStandby`, `OtherSpelling`, `NotReverted` or `TooManyWarnings`.
+    /// Later versions may add codes.
     #[cfg_attr(feature = "openapi", schema(example = "InvalidSyntax"))]
     pub code: String,
     /// The key that the warning is about.
@@ -54,6 +55,12 @@ impl Warning {
     pub const REPLACES_UNFINISHED: &str = "ReplacesUnfinished";
     /// After the change, a standby change cannot be activated, or no longer reaches a namespace.
     pub const DISARMS_STANDBY: &str = "DisarmsStandby";
+    /// A descendant's temporary override keeps its readers from testing the change in a rollout.
+    pub const HIDDEN_BY_OVERRIDE: &str = "HiddenByOverride";
+    /// A revert leaves part of the request that it takes back.
+    pub const NOT_REVERTED: &str = "NotReverted";
+    /// By the node's clock, an activation ends sooner than was asked.
+    pub const ENDS_EARLY: &str = "EndsEarly";
     /// A rollback publishes a temporary version for good.
     pub const WAS_TEMPORARY: &str = "WasTemporary";
     /// The undo window ends before the rollout or watch does.

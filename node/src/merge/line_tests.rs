@@ -1,11 +1,12 @@
 //! A promotion or revert that reports no conflict has lost no line.
 
+use confman_core::ids::ConfigKey;
 use confman_core::value::ConfigValue;
 use proptest::collection::vec;
 use proptest::test_runner::{Config, RngSeed};
 use proptest::{prop_assert_eq, proptest};
 
-use super::{merge_change, merge_inverse};
+use super::ValueEdit;
 
 const DELETE: u8 = 0;
 const REPLACE: u8 = 1;
@@ -14,6 +15,14 @@ const KEEP: u8 = 3;
 
 fn text(lines: &str) -> ConfigValue {
     ConfigValue::from_text(lines).expect("text")
+}
+
+fn key() -> ConfigKey {
+    ConfigKey::parse("app.conf").expect("a key")
+}
+
+fn merge_inverse(before: &ConfigValue, after: &ConfigValue, later: &ConfigValue) -> Option<ConfigValue> {
+    ValueEdit::new(&key(), before, after).take_out_of(later)
 }
 
 /// Makes one edit to each line of a file whose lines all differ. Unknown edits keep the line.
@@ -44,8 +53,8 @@ proptest! {
         expected.dedup();
 
         let [old, left, right] = [&base, &ours, &theirs].map(|lines| text(&lines.concat()));
-        let promoted = merge_change(Some(&old), &left, &right).filter(|merged| merged.conflicts.is_empty());
-        for value in promoted.map(|merged| merged.value).into_iter().chain(merge_inverse(&right, &old, &left)) {
+        let promoted = ValueEdit::new(&key(), &old, &left).apply_to(&right);
+        for value in promoted.into_iter().chain(merge_inverse(&right, &old, &left)) {
             let file = value.json_string().expect("text");
             let mut lines: Vec<&str> = file.lines().collect();
             lines.sort_unstable();
@@ -75,16 +84,38 @@ fn revert_skips_only_a_setting_that_has_another_value() {
 }
 
 #[test]
-fn revert_conflicts_with_an_edited_line_that_keeps_part_of_the_change() {
-    for (before, after, current, is_kept) in [
-        ("to prod.svc:80;", "to staging.svc:80;", "to staging.svc:90;", true),
-        ("to prod.svc:80;", "to staging.svc:80;", "to live.svc:80;", false),
-        ("listen 443 ssl;", "listen 443;", "listen 8443;", true),
-        ("listen 443 ssl;", "listen 443;", "listen 8443 ssl;", false),
-        ("offset -1 s;", "offset 1 s;", "offset 1 ms;", true),
+fn change_of_another_place_is_a_conflict_with_lines() {
+    for (before, after, target, sides) in [
+        (
+            "location /preview {\n  deny all;\n}\n",
+            "location /preview {\n  allow all;\n}\n",
+            "location /admin {\n  deny all;\n}\n",
+            "  deny all;\n=======\nlocation /preview {\n",
+        ),
+        (
+            "a=1\nb=1\n",
+            "wait=30\na=1\nb=1\n",
+            "a=1\nb=1\nwait=5\n",
+            "ours\nwait=5\n=======\nwait=30\n>",
+        ),
+        (
+            "wait=30\na=1\nb=1\n",
+            "a=1\nb=1\n",
+            "a=1\nb=1\nwait=30\n",
+            "ours\nwait=30\n=======\n>",
+        ),
     ] {
-        let file = |line: &str, rate: u8| text(&format!("{line}\nrate {rate};\n"));
-        let reverted = merge_inverse(&file(before, 20), &file(after, 2), &file(current, 2));
-        assert_eq!(reverted, (!is_kept).then(|| file(current, 20)), "{current}");
+        let (key, [before, after, target]) = (key(), [before, after, target].map(text));
+        let edit = ValueEdit::new(&key, &before, &after);
+        assert_eq!(edit.apply_to(&target), None, "{sides}");
+        let marked = edit.mark_conflicts(&target).expect("a file");
+        assert!(marked.contains(sides), "{marked}");
     }
+}
+
+#[test]
+fn list_that_has_half_of_a_change_gets_the_rest() {
+    let [before, after, target] = ["b\nc\nd\n", "a\nb\nc\nd\ne\n", "a\nb\nown\nc\nd\n"].map(text);
+    let promoted = ValueEdit::new(&key(), &before, &after).apply_to(&target);
+    assert_eq!(promoted, Some(text("a\nb\nown\nc\nd\ne\n")));
 }

@@ -30,7 +30,11 @@ async fn promotion_is_previewed_and_carries_one_request() {
     check(
         terminal,
         "promote payments prod --dry-run",
-        &["--- /prod, now", "in /teams/payments: delivered", "-url: prod-db"],
+        &[
+            "--- /prod, now",
+            "in /teams/payments: published, not monitored",
+            "-url: prod-db",
+        ],
     );
     let declined =
         tokio::task::block_in_place(|| terminal.run_with_input("kubectl confman promote payments prod", "n"));

@@ -173,3 +173,88 @@ async fn json_binary_and_inherited_keys_are_edited_as_files() {
     check(terminal, "get eu/db -o yaml", &["pool: 7"]);
     check(terminal, "get payments/db -o yaml", &["pool: 6"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn promotion_is_resolved_and_revert_names_what_it_leaves() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    add_namespace(&cluster, terminal, "prod", "/prod").await;
+    publish(
+        terminal,
+        "",
+        r"submit prod/nginx.conf --text $'pool 9;\nuser web;\nlevel info;\n'",
+        &[],
+    );
+    publish_file(terminal, "pool 50;\nuser web;\nlevel info;\n");
+    let request = publish(
+        terminal,
+        "sed -i 's/50/2/;s/info/debug/' $1",
+        &format!("{EDIT} --reason Sale"),
+        &[],
+    );
+
+    let promote = format!("promote payments prod --request {request}");
+    assert_shows(
+        &run(terminal, "", &promote),
+        3,
+        &["2  pool 9;", "4  pool 2;", "--resolve"],
+    );
+    let resolve = format!("{promote} --resolve");
+    assert_shows(
+        &run(terminal, "", &resolve),
+        3,
+        &["still has conflict markers", "Your edit is kept"],
+    );
+    publish(
+        terminal,
+        "sed -i '1,3d;5d' $1",
+        &resolve,
+        &["+pool 2;", "+level debug;", "Sale; promoted"],
+    );
+
+    publish(terminal, "sed -i s/2/3/ $1", EDIT, &[]);
+    let revert = format!("revert {request}");
+    let shown = ["+level info;", "this revert leaves pool"];
+    assert_shows(
+        &run(terminal, "", &format!("{revert} --dry-run --reason Trial")),
+        0,
+        &shown,
+    );
+    publish(terminal, "", &revert, &shown);
+    assert_shows(&run(terminal, "", &promote), 3, &["was reverted"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revert_names_the_copy_in_a_descendant() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    add_namespace(&cluster, terminal, "eu", "/teams/payments/eu").await;
+    publish_file(terminal, "pool 50;\nuser web;\n");
+    let request = publish(terminal, "sed -i s/50/2/ $1", EDIT, &[]);
+    publish(terminal, "", r"submit eu/nginx.conf --text $'pool 2;\nuser eu;\n'", &[]);
+    assert_shows(
+        &run(terminal, "", &format!("revert {request}")),
+        0,
+        &["--in /teams/payments/eu"],
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_and_history_show_what_changed() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    publish_file(terminal, "gzip on;\nworkers 2;\n");
+    assert_shows(
+        &run(terminal, "sed -i s/2/4/ $1", EDIT),
+        0,
+        &["-workers 2;", "+workers 4;"],
+    );
+    approve(terminal, &[]);
+    check(
+        terminal,
+        "history payments/nginx.conf",
+        &["line 2: workers 2; → workers 4;"],
+    );
+    let added = run(terminal, "echo 'chart: 1.10' >>$1", "edit payments");
+    assert_shows(&added, 0, &["1.10 is read as the number 1.1", "+1.1"]);
+}

@@ -46,6 +46,10 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
         terms: super::terms::from_request(spec)?,
         expected_revision: convert_version("spec.expectedRevision", spec.expected_revision)?,
         amends: in_field("spec.amends", spec.amends.as_deref().map(RequestId::parse).transpose())?,
+        reverts: in_field(
+            "spec.reverts",
+            spec.reverts.as_deref().map(RequestId::parse).transpose(),
+        )?,
         ..changes
     })
 }

@@ -48,7 +48,7 @@ test("a line of a file is edited, promoted, and reverted after two more edits", 
   const first = await edit("/trial", file("trial", { keepalive: 64 }));
 
   await promoteTo(page, "/live");
-  await expect(page.getByRole("dialog")).toContainText(`${KEY}: delivered`);
+  await expect(page.getByRole("dialog")).toContainText(`${KEY}: published, not monitored`);
   await expect(page.getByRole("dialog")).toContainText("keepalive 64;");
   const promoted = await submitAndApprove(page, node);
   await expect(region(page, "Reason")).toContainText(`Promoted from ${first} in /trial`);
@@ -73,4 +73,16 @@ test("a conflict is shown, and the other keys are promoted only by choice", asyn
   await submitAndApprove(page, node);
   await expect(region(page, "Reason")).toContainText(`Leaves out ${KEY}.`);
   expect(await node.values("/live")).toEqual({ [KEY]: file("live"), pool: 8 });
+});
+
+test("a conflict is resolved, and the original reason is kept", async ({ node, open }) => {
+  const { id } = await node.publish("/trial", { [KEY]: file("other") }, "Move the backend");
+  const page = await open("ada", `/requests/${id}`);
+  await promoteTo(page, "/live");
+  await button(page, "Edit the lines").click();
+  await replaceText(page.getByRole("dialog").getByLabel(`Value of ${KEY}`), file("chosen"));
+  await button(page, "Preview the promotion").click();
+  await submitAndApprove(page, node);
+  await expect(region(page, "Reason")).toContainText("Move the backend");
+  expect(await node.values("/live")).toEqual({ [KEY]: file("chosen") });
 });

@@ -149,6 +149,7 @@ impl RequestSpec {
             terms: Terms::default(),
             expected_revision: None,
             amends: None,
+            reverts: None,
         })
     }
 
@@ -185,6 +186,7 @@ impl RequestSpec {
             terms,
             expected_revision,
             amends,
+            reverts,
         } = self;
         let key_version = self.keys().map(ConfigKey::min_cluster_version).max();
         let features = [
@@ -192,6 +194,9 @@ impl RequestSpec {
             (!more.is_empty()).then_some((2, "a change set")),
             expected_revision.map(|_| (Feature::EffectiveViews.version(), "expectedRevision")),
             amends.as_ref().map(|_| (Feature::Revisions.version(), "amends")),
+            reverts
+                .as_ref()
+                .map(|_| (Feature::RecordedReverts.version(), "reverts")),
         ];
         let features = features.into_iter().flatten().chain(terms.features());
         features

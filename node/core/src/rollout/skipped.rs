@@ -35,6 +35,6 @@ pub fn was_skipped<V: StateView>(view: &V, owner: &NamespacePath, index: u64) ->
 }
 
 /// Returns whether the change at log `index` passed the rollout of `owner` untested, at cluster version 7 or later.
-pub(crate) fn was_untested<V: StateView>(view: &V, owner: &NamespacePath, index: u64) -> Result<bool, V::Error> {
+pub fn was_untested<V: StateView>(view: &V, owner: &NamespacePath, index: u64) -> Result<bool, V::Error> {
     Ok(view.nonce(&nonce(UNTESTED, owner, index))?.is_some())
 }

@@ -175,6 +175,7 @@ pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
         terms: Terms::default(),
         expected_revision: None,
         amends: None,
+        reverts: None,
     }
 }
 

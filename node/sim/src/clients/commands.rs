@@ -141,6 +141,7 @@ pub(super) fn open_request((namespace, key): KeyPath, value: &str) -> Command {
             terms: Terms::default(),
             expected_revision: None,
             amends: None,
+            reverts: None,
         },
         namespace,
         resubmits: None,

@@ -11,12 +11,13 @@ use confman_core::access::Action;
 use confman_core::folder_owner::awaited_folders;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
+use confman_core::places::{Edits, Fate};
 use confman_core::publish_request::{PublishRequest, RequestState};
-use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped};
+use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped, was_untested};
 use confman_core::safeguards::RolloutScope;
 use confman_core::state::StateView as _;
 use confman_core::text::is_file;
-use confman_core::unsettled::{Carried, History, Layer, ValueChange};
+use confman_core::unsettled::{History, Layer};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_store::{ReadError, SnapshotView};
 
@@ -197,6 +198,16 @@ fn receiving_rollouts<'n>(
     found
 }
 
+/// Returns whether a rollout or watch has tested the delivered change at log `index`.
+pub(super) fn was_monitored(view: &SnapshotView<'_>, source: &NamespacePath, index: u64) -> Result<bool, ReadError> {
+    for (owner, rollout) in receiving_rollouts(view.namespaces(), source) {
+        if rollout.enabled_at < Some(index) && !was_skipped(view, owner, index)? && !was_untested(view, owner, index)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 fn is_skipped_everywhere(view: &SnapshotView<'_>, source: &NamespacePath, index: u64) -> Result<bool, ReadError> {
     let rollouts = receiving_rollouts(view.namespaces(), source);
     for &(owner, _) in &rollouts {
@@ -269,7 +280,7 @@ fn of_replaced_change(
     Ok((!is_carried && !versions.is_empty()).then(|| plain(DeliveryState::Replaced)))
 }
 
-/// Returns whether one of `layers` keeps a line or member that version `number` of a file or object has changed.
+/// Returns whether one of `layers` keeps a place that version `number` of a file or object has changed.
 /// A secret is never compared.
 fn has_lines_of(
     view: &SnapshotView<'_>,
@@ -278,14 +289,16 @@ fn has_lines_of(
     number: u64,
     layers: &[Layer],
 ) -> Result<bool, ReadError> {
-    let history = History::new(view);
+    let mut history = History::new(view);
     let version = view
         .version(source, key, number)?
         .filter(|version| !version.is_secret());
+    let as_of = version.as_ref().map(|version| version.position.index);
     let Some(written) = version.and_then(|version| version.value).filter(has_parts) else {
         return Ok(false);
     };
-    let change = ValueChange::between(history.value(source, key, number - 1)?.as_ref(), Some(&written));
+    let before = history.last_good_as_of(source, key, number - 1, as_of)?;
+    let edits = Edits::between(key, history.value(source, key, before.number)?.as_ref(), Some(&written));
     // A line that a layer in between has is nearly always in the newest or the oldest one too.
     for layer in layers
         .first()
@@ -293,7 +306,7 @@ fn has_lines_of(
         .chain(layers.iter().skip(1).next_back())
         .filter(|layer| layer.original > number)
     {
-        if change.carried_by(history.value(source, key, layer.number)?.as_ref()) != Carried::Nothing {
+        if edits.fate_in(history.value(source, key, layer.number)?.as_ref()) == Fate::Kept {
             return Ok(true);
         }
     }

@@ -8,11 +8,13 @@ mod command;
 mod conflicts;
 pub mod decide;
 mod denials;
+pub(super) mod edits;
 mod impact;
 pub mod list;
 pub mod open;
 mod restore;
 pub(super) mod revert;
+pub(super) mod reverted;
 mod review;
 pub(in crate::http) mod revisions;
 mod settings;
@@ -145,7 +147,8 @@ async fn with_delivery(
     finder: ActionFinder,
     mut shown: PublishRequestView,
 ) -> Result<PublishRequestView, Problem> {
-    let completed = app.read_blocking(move |view| {
+    let completed = app.read_values(move |gate| {
+        let view = gate.view;
         // A request that has been decided meanwhile would contradict the rest of the response.
         let Some(request) = view.request(&shown.id)?.filter(|request| request.state == shown.state) else {
             return Ok(shown);
@@ -155,7 +158,7 @@ async fn with_delivery(
             found.carriers = carriers::find(view, &finder, &request)?;
             found.steps = delivery::steps::find(view, &finder.caller, &request)?;
         }
-        shown.unreached = unreached::find(view, &finder.caller, &request)?;
+        shown.unreached = unreached::find(gate, &finder.caller, &request)?;
         shown.actions = finder.for_request(view, &request)?;
         if let Some(review) = &shown.review {
             shown.actions.extend(finder.for_review(&request, review));
@@ -211,7 +214,10 @@ pub(super) async fn view_with_review(
             if caller.is_some() && review.outdated.is_some() {
                 review.conflicts = conflicts::find(gate, &request, &review.outdated_keys)?;
             }
-            let warnings = validator.warnings_for_effect(view, &current, effect.as_ref(), &may_read)?;
+            let mut warnings = validator.warnings_for_effect(view, &current, effect.as_ref(), &may_read)?;
+            if let Some(id) = &review.reverts {
+                reverted::add_warnings(&mut warnings, reverted::leftovers(gate, &current, id, &may_read)?);
+            }
             if let Some(effect) = &effect {
                 review.impact = caller.is_some().then(|| impact::impact_view(effect, &may_read));
                 let indirect = impact::indirect_changes(gate, &request, effect, &may_read)?;
@@ -281,7 +287,8 @@ pub(super) async fn view_after_write(
     }
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let is_caught_up = !request.state.is_final() && app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();
-    if is_caught_up && (!request.requirements.is_empty() || uses_pull_requests(app, &request.namespace)) {
+    let is_revert = request.spec().is_some_and(|spec| spec.reverts.is_some());
+    if is_caught_up && (is_revert || !request.requirements.is_empty() || uses_pull_requests(app, &request.namespace)) {
         // Boxed, so that the common case keeps a small future.
         return Box::pin(view_with_review(app, request, Some(ctx.authenticated()?))).await;
     }

@@ -200,6 +200,7 @@ fn spec() -> RequestSpec {
         terms: Terms::default(),
         expected_revision: None,
         amends: None,
+        reverts: None,
     }
 }
 

@@ -80,6 +80,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             terms,
             expected_revision,
             amends,
+            reverts,
         } = spec;
         Self {
             namespace_ref: namespace_ref.clone(),
@@ -95,6 +96,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             terms: TermsBody::from_terms(*terms),
             expected_revision: *expected_revision,
             amends: amends.as_ref().map(ToString::to_string),
+            reverts: reverts.as_ref().map(ToString::to_string),
         }
     }
 }
@@ -116,6 +118,7 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
             terms: TermsBody::decode_terms(body.terms)?,
             expected_revision: body.expected_revision,
             amends: parse_optional_id(body.amends.as_deref(), "spec.amends")?,
+            reverts: parse_optional_id(body.reverts.as_deref(), "spec.reverts")?,
         })
     }
 }

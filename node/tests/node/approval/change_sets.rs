@@ -127,7 +127,10 @@ async fn invalid_change_set_reports_field_and_limit() {
             "changes[1].toVersion",
         ),
         (json!({"changes": [put("a")], "key": "b"}), "unknown field"),
-        (json!({"changes": [put("a")], "reverts": "pr-1"}), "exactly one"),
+        (
+            json!({"changes": [put("a")], "restoreTo": "2020-01-01T00:00:00Z"}),
+            "exactly one",
+        ),
     ] {
         let rejected = fixture.submit("", body).await;
         rejected.assert_status(400);

@@ -127,6 +127,7 @@ impl Stamper {
             terms: confman_core::publish_request::Terms::default(),
             expected_revision: None,
             amends: None,
+            reverts: None,
         };
         let requester = self.sign(RequesterStatement {
             cluster_id: self.cluster_id.clone(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody, KeyChangeView};
 use confman_api::digest::Digest;
-use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::internal::Operation;
 use confman_api::namespace::Channel;
 use confman_api::publish_request::PublishRequestView;
@@ -44,7 +44,7 @@ impl Proposal<'_> {
     }
 
     pub(crate) fn to_body(&self, args: &RequestArgs) -> Result<ChangeSetBody, Failure> {
-        let mut expected_revision = None;
+        let (mut expected_revision, mut reverts) = (None, None);
         let (namespace, changes) = match *self {
             Self::Value(location, value) => (&location.namespace, vec![key_change(location, value, args)?]),
             Self::Draft(location, _, digest) => {
@@ -68,6 +68,7 @@ impl Proposal<'_> {
             }
             Self::Planned(_, plan) => {
                 expected_revision = plan.expected_revision;
+                reverts = planned_revert(plan);
                 let mut changes = Vec::new();
                 for change in plan.key_changes() {
                     let value = planned_value(&change)?;
@@ -84,6 +85,7 @@ impl Proposal<'_> {
         Ok(ChangeSetBody {
             changes: Some(changes),
             expected_revision,
+            reverts,
             reason: args.reason.clone(),
             on_behalf_of: args.on_behalf_of.iter().cloned().collect(),
             ..ChangeSetBody::new(namespace.clone()).with_terms(args.terms.into())
@@ -103,7 +105,7 @@ impl Proposal<'_> {
             Self::Planned(location, plan) => {
                 let name = location.object.as_ref().map(|(name, _)| name);
                 let spec = json!({"namespaceRef": {"name": name}, "changes": planned_changes(plan)?,
-                    "expectedRevision": plan.expected_revision});
+                    "expectedRevision": plan.expected_revision, "reverts": planned_revert(plan)});
                 return args.build_request(spec);
             }
         };
@@ -148,6 +150,11 @@ fn key_change(
         expected_version: args.expected_version,
         ..KeyChangeBody::put_or_delete(location.require_key()?.clone(), value)
     })
+}
+
+/// Returns the request that `plan` takes back, if the nodes can record that.
+pub(crate) fn planned_revert(plan: &PublishRequestView) -> Option<RequestId> {
+    plan.review.as_ref()?.reverts.clone()
 }
 
 /// Converts `plan` to `spec.changes`, each pinned to the key version that the plan saw.

@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use self::selection::{Selection, Sides};
 use super::submit::ChangeSetArgs;
+use crate::change::editor::Editor;
 use crate::change::proposal::Proposal;
 use crate::change::sensitive::SensitiveKeys;
 use crate::change::value::RequestArgs;
@@ -22,7 +23,10 @@ use crate::contexts::{Context, ContextPair};
 use crate::failure::{Failure, FailureKind};
 use crate::output::{confirm, print_notice, warnings};
 use crate::request::colorize_diff;
-use crate::text::sanitize;
+use crate::text::{excerpt, sanitize};
+
+/// How much of the new reason the original one may take.
+const MAX_ORIGINAL_REASON_CHARS: usize = 300;
 
 /// Arguments of `promote`.
 #[derive(Clone, Debug, clap::Args)]
@@ -39,6 +43,9 @@ pub(crate) struct Promote {
     /// and nothing is deleted.
     #[arg(long, value_name = "NAME")]
     request: Option<String>,
+    /// If a file conflicts, open it in your editor with conflict markers.
+    #[arg(long, requires = "request")]
+    resolve: bool,
     /// Show the diff, and submit nothing. Exits as the submission would.
     #[arg(long)]
     dry_run: bool,
@@ -52,9 +59,23 @@ pub(crate) struct Promote {
 }
 
 pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure> {
+    let mut editor = Editor::default();
+    let result = Box::pin(promote(options, args, &mut editor)).await;
+    editor.finish(result)
+}
+
+async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Result<(), Failure> {
     let sides = Box::pin(read_sides(options, args)).await?;
     let selection = match &args.request {
-        Some(name) => Box::pin(request::select(&sides, name, &args.keys)).await?,
+        Some(name) => {
+            Box::pin(request::select(
+                &sides,
+                name,
+                &args.keys,
+                args.resolve.then_some(editor),
+            ))
+            .await?
+        }
         None => Box::pin(values::select(&sides, &args.keys, &args.change_set)).await?,
     };
     let (context, to, wait) = (&sides.to_context, &sides.to, args.change_set.wait);
@@ -132,7 +153,11 @@ async fn render_preview(sides: &Sides, selection: &Selection, args: &RequestArgs
             .values
             .get(key)
             .map(|live| parse_value(live.value.get(), live.value_type));
-        parts.push(render_between(before.transpose()?.as_ref(), after.as_ref()));
+        let before = before.transpose()?;
+        parts.push(render_between(
+            selection.last_good.get(key).or(before.as_ref()),
+            after.as_ref(),
+        ));
     }
     Ok(colorize_diff(&parts.concat()))
 }
@@ -155,10 +180,13 @@ async fn full_reason(
         None => format!("from {source}"),
     };
     let mut parts: Vec<String> = selection.caveat.iter().cloned().collect();
-    parts.push(match given {
+    let original = selection.source.reason.as_ref();
+    let mut original = original.map(|reason| excerpt(&reason.replace('\n', " "), MAX_ORIGINAL_REASON_CHARS));
+    parts.push(match given.or_else(|| original.take()) {
         Some(given) => format!("{given}; promoted {origin}"),
         None => format!("promote {origin}"),
     });
+    parts.extend(original.map(|reason| format!("original reason: {reason}")));
     if !selection.source.summary.is_empty() {
         parts.push(format!("at the source: {}", selection.source.summary));
     }

@@ -1,22 +1,31 @@
 //! `revert` and `restore`: submit the change set that undoes a request, or that returns a namespace to an earlier time.
 
-mod conflicts;
+pub(super) mod conflicts;
 
 use confman_api::change_set::ChangeSetBody;
 use confman_api::ids::{NamespacePath, RequestId, Timestamp};
 use confman_api::internal::Rejection;
+use confman_api::publish_request::PublishRequestView;
+use confman_api::warning::Warning;
 use kube::ResourceExt as _;
+use tokio::time::timeout;
 
 use super::submit::ChangeSetArgs;
 use crate::backend::lookup::FoundRequest;
 use crate::backend::{Backend, Target, parse_namespace};
 use crate::change::editor::Editor;
-use crate::change::proposal::Proposal;
+use crate::change::proposal::{Proposal, planned_revert};
 use crate::change::terms::parse_past_time;
+use crate::change::value::RequestArgs;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments, with_namespace};
+use crate::output::{print_notice, warnings};
+use crate::request::carriers;
+use crate::request::difference::RequestDiff;
+use crate::request::waiting::LOOKUP_TIMEOUT;
 
 /// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]
@@ -29,6 +38,9 @@ pub(crate) struct Revert {
     /// If later edits of a file conflict, open it in your editor with conflict markers.
     #[arg(long)]
     resolve: bool,
+    /// Show the diff and what would be left, and submit nothing. Exits as the submission would.
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     change_set: ChangeSetArgs,
 }
@@ -55,24 +67,21 @@ pub(crate) async fn revert(options: &Options, args: &Revert) -> Result<(), Failu
     if args.descendant.is_some() || location.object.is_none() {
         (backend, location) = Box::pin(find_destination(&backend, &location, args.descendant.as_deref())).await?;
     }
-    let action = format!("revert {}", args.request);
-    let mut body = ChangeSetBody::new(location.namespace.clone());
-    body.reverts = Some(id.clone());
     let mut editor = Editor::default();
     let submission = Box::pin(async {
-        if args.resolve {
-            let nodes = backend.nodes(Some(&location)).await?;
-            body.resolved = Box::pin(conflicts::resolve(&nodes, &body, &mut editor)).await?;
-        }
-        Box::pin(plan_and_submit(
+        let nodes = backend.nodes(Some(&location)).await?;
+        let result = Box::pin(submit_revert(
             options,
             &backend,
+            &nodes,
             &location,
-            &body,
-            &action,
-            &args.change_set,
+            &id,
+            args,
+            &mut editor,
         ))
-        .await
+        .await;
+        Box::pin(print_copies(&nodes, &id, &location.namespace)).await;
+        result
     });
     let submitted = match kubernetes_namespace(&backend).filter(|name| Some(name) != selected.as_ref()) {
         Some(other) => with_namespace(other, submission).await,
@@ -85,6 +94,51 @@ pub(crate) async fn revert(options: &Options, args: &Revert) -> Result<(), Failu
             .with_message(failure.message.replace(id.as_str(), &args.request))
     });
     editor.finish(result)
+}
+
+async fn submit_revert(
+    options: &Options,
+    backend: &Backend,
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+    id: &RequestId,
+    args: &Revert,
+    editor: &mut Editor,
+) -> Result<(), Failure> {
+    let action = format!("revert {}", args.request);
+    let (request_args, wait) = (args.change_set.to_request_args(Some(&action)), args.change_set.wait);
+    let mut body = body_with_options(location.namespace.clone(), &request_args);
+    body.reverts = Some(id.clone());
+    if args.resolve {
+        body.resolved = Box::pin(conflicts::resolve(nodes, &body, editor)).await?;
+    }
+    let plan = Box::pin(plan_changes(nodes, location, &body, &action)).await?;
+    let proposal = Proposal::Planned(location, &plan);
+    if args.dry_run {
+        options
+            .output
+            .print_aside(&RequestDiff::from_response(&plan).render())?;
+        warnings::print_all(&warnings::from_response(&plan.warnings));
+        backend.dry_run(nodes, &proposal, &request_args, wait).await?;
+        print_notice("This was a dry run; nothing was submitted");
+        return options.output.print(&plan, String::new);
+    }
+    if planned_revert(&plan).is_none() {
+        // Before cluster version 7, only the plan knows what it reverts.
+        let mut leftovers = plan.warnings.clone();
+        leftovers.retain(|warning| warning.code == Warning::NOT_REVERTED);
+        warnings::print_all(&warnings::from_response(&leftovers));
+    }
+    backend.submit(options, &proposal, &request_args, wait).await
+}
+
+/// Names the copies of request `id` that a revert in `namespace` does not reach. It is only advice, so errors are ignored.
+async fn print_copies(nodes: &NodeConnection, id: &RequestId, namespace: &NamespacePath) {
+    if let Ok(Ok(Some(request))) = timeout(LOOKUP_TIMEOUT, Box::pin(nodes.client.get_publish_request(id))).await {
+        let mut copies = carriers::of_request(&request).to_vec();
+        copies.retain(|carrier| carrier.namespace != *namespace);
+        carriers::print(nodes, &copies);
+    }
 }
 
 /// Returns the ID and the namespace of a request.
@@ -149,30 +203,34 @@ pub(crate) async fn restore(options: &Options, args: &Restore) -> Result<(), Fai
             args.name
         )));
     }
-    let mut body = ChangeSetBody::new(location.as_namespace()?);
+    let namespace = location.as_namespace()?;
+    let action = format!("restore {namespace} to {}", args.to);
+    let request_args = args.change_set.to_request_args(Some(&action));
+    let mut body = body_with_options(namespace, &request_args);
     body.restore_to = Some(args.to);
-    let action = format!("restore {} to {}", body.namespace, args.to);
-    Box::pin(plan_and_submit(
-        options,
-        &backend,
-        &location,
-        &body,
-        &action,
-        &args.change_set,
-    ))
-    .await
+    let nodes = backend.nodes(Some(&location)).await?;
+    let plan = Box::pin(plan_changes(&nodes, &location, &body, &action)).await?;
+    let proposal = Proposal::Planned(&location, &plan);
+    backend
+        .submit(options, &proposal, &request_args, args.change_set.wait)
+        .await
 }
 
-/// Computes the changes in a dry run on the nodes, then submits them like any other request.
-async fn plan_and_submit(
-    options: &Options,
-    backend: &Backend,
+/// A plan needs the publishing options too: a full queue accepts only urgent requests.
+fn body_with_options(namespace: NamespacePath, args: &RequestArgs) -> ChangeSetBody {
+    ChangeSetBody {
+        reason: args.reason.clone(),
+        ..ChangeSetBody::new(namespace).with_terms(args.terms.into())
+    }
+}
+
+/// Computes the changes in a dry run on the nodes, so that they can be submitted like any other request.
+async fn plan_changes(
+    nodes: &NodeConnection,
     location: &ConfigLocation,
     body: &ChangeSetBody,
     action: &str,
-    args: &ChangeSetArgs,
-) -> Result<(), Failure> {
-    let nodes = backend.nodes(Some(location)).await?;
+) -> Result<PublishRequestView, Failure> {
     let advise = |rejection: &Rejection| {
         let Rejection::VersionMismatch { key, .. } = rejection else {
             return None;
@@ -189,11 +247,6 @@ async fn plan_and_submit(
         ))
     };
     let plan = nodes.client.plan_change_set(body).await;
-    let plan = plan
-        .inspect_err(conflicts::print)
-        .map_err(|error| nodes.to_failure_with(action, &error, advise))?;
-    let request_args = args.to_request_args(Some(action));
-    backend
-        .submit(options, &Proposal::Planned(location, &plan), &request_args, args.wait)
-        .await
+    plan.inspect_err(conflicts::print)
+        .map_err(|error| nodes.to_failure_with(action, &error, advise))
 }

@@ -182,6 +182,7 @@ fn submission() -> SubmitRequest {
         terms: crate::publish_request::Terms::default(),
         expected_revision: None,
         amends: None,
+        reverts: None,
     };
     SubmitRequest {
         request_id: sample_request().0,

@@ -4,13 +4,12 @@ import { type ReactNode, useState } from "react";
 
 import type { ConflictedFile, PublishRequest } from "../../api/types";
 import { kubectlRevert } from "../../commands";
-import { DialogFooter } from "../../components/DialogFooter";
-import { CodeEditor } from "../../components/LazyEditor";
 import { Notice } from "../../components/states";
 import { KeyText } from "../../components/Visible";
 import { DiffTable } from "../../diff/DiffTable";
-import { firstMarkerLine, takeSide } from "../../diff/markers";
+import { takeSide } from "../../diff/markers";
 import { Proposal } from "../../diff/ProposeDialog";
+import { type FilesProps, Resolution } from "../../diff/Resolution";
 import { shownKey } from "../../keys";
 
 interface Props {
@@ -28,7 +27,7 @@ export function RevertProposal({ request, namespace, urgent }: Props): ReactNode
     setResolved([...earlier, ...files]);
     setEditing(undefined);
   };
-  if (editing) return <Resolution files={editing} onChange={setEditing} onResolve={resolve} />;
+  if (editing) return <Resolution kind="revert" files={editing} onChange={setEditing} onResolve={resolve} />;
   const reason = `Revert ${request.object?.name ?? request.id}`;
   return (
     <Proposal
@@ -50,13 +49,6 @@ export function RevertProposal({ request, namespace, urgent }: Props): ReactNode
       }
     />
   );
-}
-
-interface FilesProps {
-  files: ConflictedFile[];
-  /** Sets the files that are being edited. */
-  onChange: (files: ConflictedFile[] | undefined) => void;
-  onResolve: (files: ConflictedFile[]) => void;
 }
 
 function Conflicts({ files, onChange, onResolve }: FilesProps): ReactNode {
@@ -84,45 +76,6 @@ function Conflicts({ files, onChange, onResolve }: FilesProps): ReactNode {
           Use the earlier lines
         </Button>
       </div>
-    </div>
-  );
-}
-
-function Resolution({ files, onChange, onResolve }: FilesProps): ReactNode {
-  const edit = (key: string, text: string): void =>
-    onChange(files.map((file) => (file.key === key ? { ...file, text } : file)));
-  const hasMarkers = files.some(({ text }) => firstMarkerLine(text) !== undefined);
-  return (
-    <div className="stack">
-      <p>Choose between the current lines (ours) and the earlier ones (theirs), and remove the conflict markers.</p>
-      {files.map(({ key, text }) => {
-        const line = firstMarkerLine(text);
-        return (
-          <div key={key}>
-            <h3 className="key">
-              <KeyText name={key} />
-            </h3>
-            <p className="muted small" role="status">
-              {line ? `The next marker is on line ${line}.` : "No marker is left."}
-            </p>
-            <CodeEditor
-              label={`Value of ${shownKey(key)}`}
-              name={key}
-              value={text}
-              isJson={false}
-              onChange={(next) => edit(key, next)}
-            />
-          </div>
-        );
-      })}
-      <DialogFooter
-        tone="go"
-        disabled={hasMarkers}
-        onCancel={() => onChange(undefined)}
-        onConfirm={() => onResolve(files)}
-      >
-        Preview the revert
-      </DialogFooter>
     </div>
   );
 }

@@ -5,16 +5,17 @@ import { type ReactNode, useState } from "react";
 import { Link } from "wouter";
 
 import { type PromotionSource, usePromotionPlan, usePromotionSource } from "../../api/promotion";
-import type { PublishRequest } from "../../api/types";
+import type { ConflictedFile, PublishRequest } from "../../api/types";
 import { CodeBlock } from "../../components/CodeBlock";
 import { NamespaceSelect } from "../../components/page";
 import { ErrorAlert, Loading, Notice, Pending } from "../../components/states";
 import { KeyName, Visible } from "../../components/Visible";
 import { Proposal } from "../../diff/ProposeDialog";
+import { Resolution } from "../../diff/Resolution";
 import { count, shortId } from "../../text";
 import { urls } from "../../urls";
 import { putOf } from "../../values";
-import { originNote, someKeys } from "./notes";
+import { originalReason, originNote, someKeys } from "./notes";
 import { SourceProgress } from "./SourceProgress";
 
 export function PromoteRequest({ request }: { request: PublishRequest }): ReactNode {
@@ -53,19 +54,32 @@ function TargetChoice({ request }: { request: PublishRequest }): ReactNode {
 
 function Plan({ request, source, to }: { request: PublishRequest; source: PromotionSource; to: string }): ReactNode {
   const [skipsConflicts, setSkipsConflicts] = useState(false);
+  const [resolved, setResolved] = useState<ConflictedFile[]>([]);
+  const [editing, setEditing] = useState<ConflictedFile[]>();
   const plan = usePromotionPlan({ namespace: to, edits: source.edits });
   if (!plan.data) return <Pending query={plan} />;
-  const { conflicts, secrets } = plan.data;
-  const changes = plan.data.changes.map(({ key, after, expectedVersion }) => ({
+  const resolve = (files: ConflictedFile[]): void => {
+    setResolved([...resolved, ...files]);
+    setEditing(undefined);
+  };
+  if (editing) return <Resolution kind="promotion" files={editing} onChange={setEditing} onResolve={resolve} />;
+  const { secrets } = plan.data;
+  const resolvedKeys = resolved.map(({ key }) => key);
+  const conflicts = plan.data.conflicts.filter(({ key }) => !resolvedKeys.includes(key));
+  const merged = plan.data.changes.map(({ key, after, expectedVersion }) => ({
     ...(after ? putOf(key, after) : { key, operation: "Delete" }),
     expectedVersion,
   }));
+  const changes = [...merged, ...resolved];
   const name = request.object?.name ?? request.id;
   const leftOut = [...conflicts.map(({ key }) => key), ...secrets];
-  const origin = originNote(`${name} in ${request.namespace}`, source);
+  const notes = [originNote(`${name} in ${request.namespace}`, source)];
+  if (source.reason) notes.push(originalReason(source.reason));
+  if (resolved.length > 0) notes.push(`Resolves conflicts in ${someKeys(resolvedKeys)}.`);
+  if (leftOut.length > 0) notes.push(`Leaves out ${someKeys(leftOut)}.`);
   return (
     <>
-      {conflicts.map(({ key, message, excerpt }) => (
+      {conflicts.map(({ key, message, excerpt, file }) => (
         <Notice
           key={key}
           tone="danger"
@@ -79,11 +93,23 @@ function Plan({ request, source, to }: { request: PublishRequest; source: Promot
             It cannot be merged: <Visible text={message} />.
           </p>
           {excerpt && <CodeBlock text={excerpt} />}
+          {file && (
+            <Button variant="default" size="xs" onClick={() => setEditing([file])}>
+              Edit the lines
+            </Button>
+          )}
           <p>
             <Link href={urls.edit(to, key)}>Edit it in {to}</Link>
           </p>
         </Notice>
       ))}
+      {resolved.length > 0 && (
+        <div className="row">
+          <Button variant="default" size="xs" onClick={() => setResolved([])}>
+            Start again
+          </Button>
+        </div>
+      )}
       {secrets.length > 0 && (
         <Notice tone="warning" title="Secrets are not promoted">
           <p>
@@ -100,10 +126,7 @@ function Plan({ request, source, to }: { request: PublishRequest; source: Promot
         />
       )}
       {changes.length > 0 && (conflicts.length === 0 || skipsConflicts) && (
-        <Proposal
-          submission={{ namespace: to, changes, reason: `Promote ${name}` }}
-          note={leftOut.length > 0 ? `${origin}\nLeaves out ${someKeys(leftOut)}.` : origin}
-        />
+        <Proposal submission={{ namespace: to, changes, reason: `Promote ${name}` }} note={notes.join("\n")} />
       )}
     </>
   );

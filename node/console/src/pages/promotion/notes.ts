@@ -5,6 +5,12 @@ import { count } from "../../text";
 
 /** Keeps a note well within the length of a reason. */
 const MAX_NAMED_KEYS = 5;
+const MAX_REASON_CHARS = 300;
+
+export function originalReason(reason: string): string {
+  const start = Array.from(reason).slice(0, MAX_REASON_CHARS).join("");
+  return `Original reason: ${start}${start === reason ? "" : "…"}`;
+}
 
 export function someKeys(keys: string[]): string {
   const rest = keys.length > MAX_NAMED_KEYS ? ` and ${count(keys.length - MAX_NAMED_KEYS, "more key")}` : "";

@@ -1,9 +1,9 @@
-//! Merges the edits of a request with the permanent values of another namespace.
+//! Merges the edits of a request with the last good values of another namespace.
 
 use std::collections::BTreeMap;
 
 use axum::body::Body;
-use confman_api::merge::{CONFLICT_END, CONFLICT_START};
+use confman_api::merge::{CONFLICT_END, CONFLICT_MIDDLE, CONFLICT_START, ConflictedFile};
 use confman_api::problem::Problem;
 use confman_api::promotion::{
     PromotedChangeView, PromotedValue, PromotionConflictView, PromotionPlanBody, PromotionPlanView,
@@ -12,8 +12,9 @@ use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
 use confman_core::value::{ConfigValue, ValueType};
-use confman_store::ReadError;
+use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
 use crate::auth::access::inheritance_layers;
@@ -23,7 +24,7 @@ use crate::http::extract::context::{RequestContext, not_found};
 use crate::http::response::reply;
 use crate::http::routes::write::authorize_read;
 use crate::http::served::Served;
-use crate::merge::{MAX_LINES, count_lines, merge_change};
+use crate::merge::{MAX_LINES, ValueEdit, count_lines, merge};
 use crate::validate::Gate;
 
 /// How much of a conflict is shown.
@@ -42,6 +43,18 @@ struct Edit {
 struct Conflict {
     message: String,
     excerpt: String,
+    /// The whole file, with conflict markers.
+    text: Option<String>,
+}
+
+impl Conflict {
+    fn without_lines(message: &str) -> Self {
+        Self {
+            message: message.to_owned(),
+            excerpt: String::new(),
+            text: None,
+        }
+    }
 }
 
 pub(crate) async fn read(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
@@ -81,36 +94,74 @@ fn plan_edits(
     let layers = inheritance_layers(view.namespaces(), target);
     let held = Served::permanent().held_values(view)?;
     let mut plan = PromotionPlanView::default();
+    let mut history = History::new(view);
     let mut budget = MAX_MERGE_COST;
     for (key, edit) in edits {
         let live = view.effective_version(&layers, &key)?;
         let permanent = view.with_held_values(held.clone(), || view.effective_version(&layers, &key))?;
+        let good = last_good(view, &mut history, &layers, &key, permanent.as_ref())?;
         // A secret is not even compared with the edit, since the outcome would confirm a guess.
-        if edit.is_secret || gate.is_secret_key(target, &key) || gate.has_secrets(live.iter().chain(&permanent)) {
+        if edit.is_secret
+            || gate.is_secret_key(target, &key)
+            || gate.has_secrets(live.iter().chain(&permanent).chain(&good))
+        {
             plan.secrets.push(key);
             continue;
         }
-        let current = permanent.as_ref().and_then(|version| version.value.as_ref());
-        let is_own = permanent.as_ref().is_some_and(|version| version.namespace == *target);
-        let Conflict { message, excerpt } = match apply(&edit, current, is_own, &mut budget) {
+        let current = good.as_ref().and_then(|version| version.value.as_ref());
+        let is_own = good.as_ref().is_some_and(|version| version.namespace == *target);
+        let expected_version = view.live_head(target, &key)?.map_or(0, |head| head.number);
+        let Conflict { message, excerpt, text } = match apply(&key, &edit, current, is_own, &mut budget) {
             Ok(after) if after.as_ref() == current => continue,
-            Ok(_) if live.as_ref().map(origin) != permanent.as_ref().map(origin) => Conflict {
-                message: "the target has a temporary value; wait for it to expire, or end it".to_owned(),
-                excerpt: String::new(),
-            },
+            Ok(_) | Err(_) if live.as_ref().map(origin) != permanent.as_ref().map(origin) => {
+                Conflict::without_lines("the target has a temporary value; wait for it to expire, or end it")
+            }
             Ok(after) => {
+                let has_failed = good.as_ref().map(origin) != permanent.as_ref().map(origin);
                 plan.changes.push(PromotedChangeView {
-                    expected_version: view.live_head(target, &key)?.map_or(0, |head| head.number),
-                    after: after.as_ref().map(PromotedValue::new),
                     key,
+                    after: after.as_ref().map(PromotedValue::new),
+                    expected_version,
+                    last_good: current.filter(|_| has_failed).map(PromotedValue::new),
                 });
                 continue;
             }
             Err(conflict) => conflict,
         };
-        plan.conflicts.push(PromotionConflictView { key, message, excerpt });
+        let file = text.map(|text| ConflictedFile {
+            key: key.clone(),
+            expected_version,
+            text,
+        });
+        plan.conflicts.push(PromotionConflictView {
+            key,
+            message,
+            excerpt,
+            file,
+        });
     }
     Ok(plan)
+}
+
+/// Returns the last good version of `key` in the nearest of `layers` that has one. Without a failure, that is `permanent`.
+fn last_good<'v>(
+    view: &SnapshotView<'v>,
+    history: &mut History<'_, SnapshotView<'v>>,
+    layers: &[NamespacePath],
+    key: &ConfigKey,
+    permanent: Option<&Version>,
+) -> Result<Option<Version>, ReadError> {
+    let (mut has_failed, mut found) = (false, None);
+    for namespace in layers {
+        let last = view.entry(namespace, key)?.map_or(0, |entry| entry.last_version);
+        let good = history.last_good_at(namespace, key, last)?;
+        has_failed |= good.original != history.permanent_up_to(namespace, key, last)?.original;
+        if good.digest.is_some() || good.is_lost {
+            found = view.version(namespace, key, good.number)?;
+            break;
+        }
+    }
+    Ok(if has_failed { found } else { permanent.cloned() })
 }
 
 fn origin(version: &Version) -> (&NamespacePath, u64) {
@@ -119,6 +170,7 @@ fn origin(version: &Version) -> (&NamespacePath, u64) {
 
 /// Returns what the `current` value of the target becomes; `None` for no value of its own.
 fn apply(
+    key: &ConfigKey,
     edit: &Edit,
     current: Option<&ConfigValue>,
     is_own: bool,
@@ -129,7 +181,7 @@ fn apply(
     if after.is_none() && !is_own {
         return Ok(current.cloned());
     }
-    if current == before {
+    if current == before || current == after {
         return Ok(after.cloned());
     }
     let whole = |message: &str| Conflict {
@@ -139,33 +191,36 @@ fn apply(
             shown(after),
             shown(current)
         ),
+        text: None,
     };
     let Some(theirs) = current else {
         return Err(whole("the request changed a value that the target does not have"));
     };
     let longest = [before, after, current].into_iter().flatten().map(count_lines).max();
     let cost = longest.unwrap_or(0).min(MAX_LINES).pow(2);
-    *budget = budget.checked_sub(cost).ok_or_else(|| Conflict {
-        message: "too many long files to merge at once; promote this key separately".to_owned(),
-        excerpt: String::new(),
-    })?;
-    let Some(merged) = after.and_then(|ours| merge_change(before, ours, theirs)) else {
-        return Err(whole(
-            "the target has another value than the one that the request replaced",
-        ));
-    };
-    if merged.conflicts.is_empty() {
-        return Ok(Some(merged.value));
+    *budget = budget
+        .checked_sub(cost)
+        .ok_or_else(|| Conflict::without_lines("too many long files to merge at once; promote this key separately"))?;
+    if let Some((before, after)) = before.zip(after) {
+        let change = ValueEdit::new(key, before, after);
+        if let Some(merged) = change.apply_to(theirs) {
+            return Ok(Some(merged));
+        }
+        if let Some(text) = change.mark_conflicts(theirs) {
+            return Err(Conflict {
+                message: "the target differs where the request made its change".to_owned(),
+                excerpt: conflicting_lines(&text),
+                text: Some(text),
+            });
+        }
     }
-    if let Some(text) = merged.value.json_string() {
-        return Err(Conflict {
-            message: "the target differs in the lines that the request changed".to_owned(),
-            excerpt: conflicting_lines(&text),
-        });
-    }
-    let members = merged.conflicts.join(", ");
-    let place = if members.is_empty() { "the top level" } else { &members };
-    Err(whole(&format!("the target has another value at {place}")))
+    let merged = after.and_then(|ours| merge(before, ours, theirs));
+    let members = merged.map(|merged| merged.conflicts.join(", ")).unwrap_or_default();
+    Err(if members.is_empty() {
+        whole("the target has another value than the one that the request replaced")
+    } else {
+        whole(&format!("the target has another value at {members}"))
+    })
 }
 
 fn shown(value: Option<&ConfigValue>) -> String {
@@ -176,20 +231,16 @@ fn shown(value: Option<&ConfigValue>) -> String {
     }
 }
 
-/// Keeps the lines between conflict markers, and names the two sides.
+/// Keeps the lines between conflict markers, with the request's side first, and names the two sides.
 fn conflicting_lines(text: &str) -> String {
-    let mut kept = Vec::new();
-    let mut is_inside = false;
-    for line in text.lines() {
-        if line == CONFLICT_START {
-            is_inside = true;
-            kept.push(OPENING_MARKER);
-        } else if line == CONFLICT_END {
-            is_inside = false;
-            kept.push(CLOSING_MARKER);
-        } else if is_inside {
-            kept.push(line);
-        }
+    let (mut kept, mut lines) = (Vec::new(), text.lines());
+    while lines.any(|line| line == CONFLICT_START) {
+        let mut target: Vec<_> = lines.by_ref().take_while(|line| *line != CONFLICT_MIDDLE).collect();
+        kept.push(OPENING_MARKER);
+        kept.extend(lines.by_ref().take_while(|line| *line != CONFLICT_END));
+        kept.push(CONFLICT_MIDDLE);
+        kept.append(&mut target);
+        kept.push(CLOSING_MARKER);
     }
     shorten(&kept.join("\n")) + "\n"
 }

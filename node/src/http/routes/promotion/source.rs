@@ -7,8 +7,10 @@ use confman_api::delivery::{DeliveryState, DeliveryView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::promotion::{KeyProgressView, PromotedEdit, PromotedValue, PromotionSourceBody, PromotionSourceView};
 use confman_core::access::Action;
+use confman_core::cluster_version::Feature;
 use confman_core::entry::Version;
-use confman_core::ids::{ConfigKey, RequestId};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::places::{Edits, Fate};
 use confman_core::publish_request::{PublishRequest, RequestState, RequestedChange};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
@@ -22,12 +24,14 @@ use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
 use crate::http::routes::page_history::PageHistory;
-use crate::http::routes::publish_requests::revert::replaced_version;
+use crate::http::routes::publish_requests::edits::{changes_of, replaced_version};
+use crate::http::routes::publish_requests::reverted::find_revert;
 use crate::http::routes::write::authorize_read;
 use crate::http::routes::{delivery, failures};
 use crate::http::served::Served;
-use crate::merge::merge_change;
 use crate::validate::Gate;
+
+const PROMOTE_OTHERS: &str = "edit that key in the target, and promote any others by name";
 
 /// What there is to promote, or else why there is nothing.
 type Source = Result<PromotionSourceView, String>;
@@ -72,6 +76,7 @@ fn of_values(
         summary: summarize(&progress),
         progress,
         edits: Vec::new(),
+        reason: None,
     })
 }
 
@@ -86,14 +91,31 @@ fn delivery_of(
     let (owner, key) = (&version.namespace, &version.key);
     // After an undo or expiry, the change that first wrote the value counts.
     let layer = page.history.at(owner, key, version.number)?;
-    delivery::of_change(
+    let found = delivery::of_change(
         page,
         caller,
         owner,
         layer.index,
         &[(key, layer.original)],
         &BTreeSet::new(),
-    )
+    )?;
+    note_if_unmonitored(page.view, owner, layer.index, found)
+}
+
+/// Keeps the target's reviewers from taking "delivered" for a test that has passed.
+fn note_if_unmonitored(
+    view: &SnapshotView<'_>,
+    owner: &NamespacePath,
+    index: u64,
+    mut found: Option<DeliveryView>,
+) -> Result<Option<DeliveryView>, ReadError> {
+    if let Some(progress) = &mut found
+        && progress.state == DeliveryState::Delivered
+        && !delivery::was_monitored(view, owner, index)?
+    {
+        "published, not monitored".clone_into(&mut progress.message);
+    }
+    Ok(found)
 }
 
 fn of_request(
@@ -112,27 +134,34 @@ fn of_request(
     if let Some(why) = refusal(&request, delivery.as_ref()) {
         return Ok(Err(format!("publish request {id} {why}")));
     }
-    let changed: BTreeSet<&ConfigKey> = request.effective_changes().map(|change| change.key).collect();
-    if let Some(key) = query.keys.iter().find(|key| !changed.contains(key)) {
+    let delivery = note_if_unmonitored(gate.view, namespace, request.published_index().unwrap_or(0), delivery)?;
+    let mut changes = changes_of(&mut History::new(gate.view), &request)?;
+    let known: BTreeSet<&ConfigKey> = changes.iter().map(|change| change.key).collect();
+    if let Some(key) = query.keys.iter().find(|key| !known.contains(key)) {
         return Ok(Err(format!(
             "publish request {id} did not change {key}; leave that key out"
         )));
     }
-    let mut source = PromotionSourceView::default();
-    for change in request.effective_changes() {
+    changes.retain(|change| query.keys.is_empty() || query.keys.contains(change.key));
+    if let Some((key, revert)) = find_revert(gate.view, &request, changes.iter().map(|change| change.key))? {
+        return Ok(Err(format!(
+            "publish request {id} was reverted in {key} by {revert}; {PROMOTE_OTHERS}"
+        )));
+    }
+    let mut source = PromotionSourceView {
+        reason: request.reason().map(str::to_owned),
+        ..PromotionSourceView::default()
+    };
+    for change in changes {
         let key = change.key;
-        if !query.keys.is_empty() && !query.keys.contains(key) {
-            continue;
-        }
         let Some(edit) = edit_of(gate, &request, &change)? else {
             return Ok(Err(format!(
                 "what publish request {id} did to {key} is no longer stored; promote the key's current value"
             )));
         };
-        if !edit.sensitive && was_reverted(gate, &request, &change)? {
+        if !edit.sensitive && !gate.view.has(Feature::RecordedReverts)? && legacy_is_dropped(gate, &request, &change)? {
             return Ok(Err(format!(
-                "publish request {id} was reverted in {key}, in whole or in part; edit that key in the target, and promote \
-                 any others by name"
+                "{key} no longer has all of publish request {id}; {PROMOTE_OTHERS}"
             )));
         }
         source.edits.push(edit);
@@ -162,8 +191,8 @@ fn refusal(request: &PublishRequest, delivery: Option<&DeliveryView>) -> Option<
     }
 }
 
-/// Returns whether later changes have put back what `change` replaced, so that it could be made at its source again.
-fn was_reverted(
+/// Before cluster version 7 no revert is recorded, so any place that is as before `change` again stops its promotion.
+fn legacy_is_dropped(
     gate: &Gate<'_, '_>,
     request: &PublishRequest,
     change: &RequestedChange<'_>,
@@ -187,11 +216,8 @@ fn was_reverted(
     else {
         return Ok(false);
     };
-    let Some(after) = change.value else {
-        return Ok(before == Some(current));
-    };
-    let again = merge_change(before.as_ref(), after, &current);
-    Ok(again.is_some_and(|again| again.conflicts.is_empty() && again.value != current))
+    let fates = Edits::between(key, before.as_ref(), change.value).fates_in(Some(&current));
+    Ok(fates.iter().any(|(_, fate)| *fate == Fate::Dropped))
 }
 
 /// Returns `None` if retention or an erasure has removed one of the two values.
@@ -203,7 +229,7 @@ fn edit_of(
     let (namespace, key) = (&request.namespace, change.key);
     let mut history = History::new(gate.view);
     let replaced = replaced_version(gate.view, &mut history, request, change)?;
-    let own = history.permanent_at(namespace, key, change.base_version)?;
+    let own = history.last_good_as_of(namespace, key, change.base_version, request.published_index())?;
     let was_inherited = request
         .inheritance
         .as_ref()
@@ -231,7 +257,13 @@ fn edit_of(
 fn summarize(progress: &[KeyProgressView]) -> String {
     let mut counts = BTreeMap::<String, usize>::new();
     for item in progress {
-        *counts.entry(delivery::plain(item.delivery.state).message).or_default() += 1;
+        // The messages of other states can name a rollout.
+        let state = if item.delivery.state == DeliveryState::Delivered {
+            item.delivery.message.clone()
+        } else {
+            delivery::plain(item.delivery.state).message
+        };
+        *counts.entry(state).or_default() += 1;
     }
     let mut parts = Vec::new();
     for (state, count) in counts {

@@ -1,19 +1,20 @@
 //! Finds the later changes that have values or lines of a request, and so keep them when it is aborted or undone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::delivery::{ActionView, CarrierView};
 use confman_core::access::Action;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::places::{Edits, Fate, Place};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
-use confman_core::unsettled::{Carried, History, Layer, ValueChange};
+use confman_core::unsettled::{History, Layer};
 use confman_core::value::ConfigValue;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 
 use super::actions::ActionFinder;
-use super::revert::replaced_version;
+use super::edits::replaced_version;
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
 use crate::validate::Gate;
@@ -123,6 +124,13 @@ fn requests_after(
     Ok(page.items)
 }
 
+fn kept_places(edits: &Edits, value: &ConfigValue) -> BTreeSet<Place> {
+    let fates = edits.fates_in(Some(value)).into_iter();
+    fates
+        .filter_map(|(place, fate)| (fate == Fate::Kept).then_some(place))
+        .collect()
+}
+
 struct Search<'a, 'v> {
     gate: Gate<'a, 'v>,
     finder: &'a ActionFinder,
@@ -145,11 +153,13 @@ impl Search<'_, '_> {
             return Ok(());
         }
         let key = change.key;
-        let mut lines = self.changed_lines(change)?;
+        let edits = self.edits_of(change)?;
+        let mut had_before = BTreeSet::new();
         if *namespace != self.request.namespace
+            && let Some(edits) = &edits
             && let Some(own) = self.earlier_override(namespace, key)?
         {
-            lines = lines.map(|lines| lines.beyond(Some(&own)));
+            had_before = kept_places(edits, &own);
         }
         for layer in layers {
             let id = layer
@@ -162,9 +172,12 @@ impl Search<'_, '_> {
             let Some(version) = self.gate.view.version(namespace, key, layer.number)? else {
                 continue;
             };
-            match lines.as_ref().filter(|_| !self.gate.is_secret(&version)) {
-                Some(lines)
-                    if version.value.is_some() && lines.carried_by(version.value.as_ref()) != Carried::Nothing =>
+            match edits.as_ref().filter(|_| !self.gate.is_secret(&version)) {
+                Some(edits)
+                    if version
+                        .value
+                        .as_ref()
+                        .is_some_and(|value| !kept_places(edits, value).is_subset(&had_before)) =>
                 {
                     let action = self.way_back(namespace, layer)?;
                     self.add(id, namespace, key, "keeps all or part of it", action);
@@ -207,8 +220,8 @@ impl Search<'_, '_> {
                 } else if !later.state.is_final()
                     && !other.is_masked()
                     && self
-                        .changed_lines(change)?
-                        .is_some_and(|lines| lines.carried_by(other.value) != Carried::Nothing)
+                        .edits_of(change)?
+                        .is_some_and(|edits| edits.fate_in(other.value) == Fate::Kept)
                 {
                     self.add(
                         later.id.to_string(),
@@ -224,7 +237,7 @@ impl Search<'_, '_> {
     }
 
     /// Returns `None` for a secret.
-    fn changed_lines(&mut self, change: &RequestedChange<'_>) -> Result<Option<ValueChange>, ReadError> {
+    fn edits_of(&mut self, change: &RequestedChange<'_>) -> Result<Option<Edits>, ReadError> {
         let replaced = replaced_version(self.gate.view, &mut self.history, self.request, change)?;
         if change.is_masked()
             || self.gate.has_secrets(&replaced)
@@ -232,7 +245,8 @@ impl Search<'_, '_> {
         {
             return Ok(None);
         }
-        Ok(Some(ValueChange::between(
+        Ok(Some(Edits::between(
+            change.key,
             replaced.and_then(|version| version.value).as_ref(),
             change.value,
         )))

@@ -8,6 +8,7 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::OpenRequestBody;
 use confman_core::access::Action;
+use confman_core::cluster_version::Feature;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, OpenRequest};
@@ -20,7 +21,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::super::write;
-use super::{PREFIX, restore, revert, view_after_write, view_with_review};
+use super::{PREFIX, restore, revert, reverted, view_after_write, view_with_review};
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::reply;
@@ -36,12 +37,17 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     let (submission, is_change_set) = parse_body(&body::to_utf8(ctx.headers(), bytes.clone())?)?;
     let terms = submission.terms();
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Submit, &submission.namespace).await?;
-    if submission.reverts.is_none() && !submission.resolved.is_empty() {
-        return Err(invalid_changes("give resolved only together with reverts").field("resolved"));
+    if (submission.reverts.is_none() || submission.changes.is_some()) && !submission.resolved.is_empty() {
+        return Err(invalid_changes("give resolved only together with reverts, and without changes").field("resolved"));
     }
     let mut expected_revision = submission.expected_revision;
     let changes = match (submission.changes, &submission.reverts, submission.restore_to) {
-        (Some(changes), None, None) => resolve_changes(app, &submission.namespace, changes, is_change_set).await?,
+        (Some(changes), reverts, None) => {
+            if let Some(id) = reverts {
+                Box::pin(revert::load_request(app, ctx, &submission.namespace, id)).await?;
+            }
+            resolve_changes(app, &submission.namespace, changes, is_change_set).await?
+        }
         (None, Some(id), None) => {
             check_key_count(submission.resolved.len())?;
             revert::changes_to_revert(app, ctx, &submission.namespace, id, submission.resolved).await?
@@ -55,6 +61,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     };
     check_key_count(changes.len())?;
     let spec = RequestSpec::from_changes(submission.namespace.to_string(), changes);
+    let records_reverts = app.reader.state().cluster_version() >= Feature::RecordedReverts.version();
     let command = Command::OpenRequest(OpenRequest {
         actor: incoming.actor.clone(),
         spec: RequestSpec {
@@ -63,6 +70,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
             terms,
             expected_revision,
             amends: submission.amends,
+            reverts: submission.reverts.clone().filter(|_| records_reverts),
             ..spec.ok_or_else(|| invalid_changes("changes is empty"))?
         },
         namespace: submission.namespace.clone(),
@@ -70,8 +78,9 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         verdict: None,
     });
     if is_dry_run {
+        let unrecorded = submission.reverts.filter(|_| !records_reverts);
         // Boxed, so that a real submission keeps a small future.
-        return Box::pin(dry_run(app, ctx, submission.namespace, command)).await;
+        return Box::pin(dry_run(app, ctx, submission.namespace, command, unrecorded)).await;
     }
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
@@ -87,11 +96,13 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
 }
 
 /// Validates and applies the command against a snapshot of this node's state, without storing anything.
+/// `unrecorded` is the request that it reverts, if the cluster version cannot record that.
 async fn dry_run(
     app: &App,
     ctx: &RequestContext,
     namespace: NamespacePath,
     mut command: Command,
+    unrecorded: Option<RequestId>,
 ) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
     let (validator, state) = (app.validator().clone(), app.reader.state().clone());
@@ -114,7 +125,17 @@ async fn dry_run(
     };
     // Replace the generated ID, because a real request at the next log index could get the same one.
     request.id = RequestId::parse("dry-run").map_err(|error| storage_problem(&error))?;
-    reply::json(&view_with_review(app, *request, Some(ctx.authenticated()?)).await?)
+    let mut leftovers = Vec::new();
+    if let Some(id) = unrecorded {
+        let revert = request.clone();
+        // Loading the reverted request has shown that the caller may read it.
+        leftovers = app
+            .read_values(move |gate| reverted::leftovers(gate, &revert, &id, &|_| true))
+            .await?;
+    }
+    let mut view = view_with_review(app, *request, Some(ctx.authenticated()?)).await?;
+    reverted::add_warnings(&mut view.warnings, leftovers);
+    reply::json(&view)
 }
 
 /// Names the secrets among the invalid keys, so that an editor knows which values it must not store.

@@ -5,34 +5,34 @@ use confman_api::merge::{ConflictedFile, has_conflict_markers};
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
 use confman_core::cluster_version::Feature;
-use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
+use confman_core::places::{Edits, Fate};
 use confman_core::publish_request::{KeyChange, Operation, PublishRequest, RequestState, RequestedChange};
 use confman_core::rollout::HeldChange;
 use confman_core::state::StateView as _;
 use confman_core::text::is_file;
-use confman_core::unsettled::{Carried, History, Layer, ValueChange, Withheld};
+use confman_core::unsettled::{History, Layer, Withheld};
 use confman_core::value::ConfigValue;
 use confman_store::{ReadError, SnapshotView};
 
+use super::edits::{changes_of, replaced_version};
 use crate::auth::access::{inheritance_layers, is_allowed};
 use crate::http::App;
 use crate::http::extract::body::invalid_value_problem;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::released_clients::drops_planned_values;
-use crate::merge::{MAX_LINES, count_lines, keeps_part_of_change, merge, merge_change, merge_inverse};
+use crate::merge::{MAX_LINES, ValueEdit, count_lines};
 use crate::validate::Gate;
 use crate::validate::baseline::superseding_version;
 
-/// Returns the changes that revert request `id` in `namespace`, which is its own or a descendant that has copied its lines.
-pub(super) async fn changes_to_revert(
+/// Loads request `id`, if the caller can revert it in `namespace`.
+pub(super) async fn load_request(
     app: &App,
     ctx: &RequestContext,
     namespace: &NamespacePath,
     id: &RequestId,
-    resolved: Vec<ConflictedFile>,
-) -> Result<Vec<KeyChange>, Problem> {
+) -> Result<PublishRequest, Problem> {
     app.read_barrier().await?;
     let caller = ctx.authenticated()?;
     let state = app.reader.state();
@@ -47,6 +47,18 @@ pub(super) async fn changes_to_revert(
     if request.state != RequestState::Published || request.inverse_changes().next().is_none() {
         return Err(conflict(format!("publish request {id} has not published any value")));
     }
+    Ok(request)
+}
+
+/// Returns the changes that revert request `id` in `namespace`, which is its own or a descendant that has copied its lines.
+pub(super) async fn changes_to_revert(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    id: &RequestId,
+    resolved: Vec<ConflictedFile>,
+) -> Result<Vec<KeyChange>, Problem> {
+    let request = load_request(app, ctx, namespace, id).await?;
     let namespace = namespace.clone();
     let resolved = resolved.into_iter().map(|file| resolved_change(&request, file));
     let resolved = resolved.collect::<Result<Vec<_>, _>>()?;
@@ -75,7 +87,7 @@ fn conflict(detail: String) -> Problem {
 
 fn resolved_change(request: &PublishRequest, file: ConflictedFile) -> Result<KeyChange, Problem> {
     let key = file.key;
-    if !request.effective_changes().any(|change| *change.key == key) {
+    if !request.changes().any(|change| *change.key == key) {
         return Err(conflict(format!(
             "publish request {} did not change {key}; leave it out",
             request.id
@@ -129,11 +141,10 @@ impl Refusal {
         };
         let mut conflicts = Vec::new();
         for file in files {
-            let merged = merge_change(Some(&file.after), &file.current, &file.before);
-            if merged.as_ref().is_some_and(|merged| merged.value == file.current) {
+            if file.fate == Fate::Dropped {
                 continue;
             }
-            let Some(text) = merged.and_then(|merged| merged.value.json_string().map(String::from)) else {
+            let Some(text) = ValueEdit::new(&file.key, &file.after, &file.before).mark_conflicts(&file.current) else {
                 return conflict(describe_unmergeable(&file.key, id));
             };
             conflicts.push(ConflictedFile {
@@ -169,6 +180,7 @@ pub(super) struct EditedFile {
     before: ConfigValue,
     after: ConfigValue,
     current: ConfigValue,
+    fate: Fate,
 }
 
 /// The changes in `resolved` are taken as they are.
@@ -194,7 +206,7 @@ pub(super) fn plan_revert(
         namespace,
     };
     let (mut changes, mut conflicts, mut overwritten) = (resolved.to_vec(), Vec::new(), Vec::new());
-    for change in request.effective_changes() {
+    for change in changes_of(&mut planner.history, request)? {
         if resolved.iter().any(|given| given.key == *change.key) {
             continue;
         }
@@ -250,28 +262,6 @@ fn plan_exact_inverse(view: &SnapshotView<'_>, request: &PublishRequest) -> Resu
         changes.push(KeyChange::for_restore(key.clone(), target.number, expected));
     }
     Ok(Ok(changes))
-}
-
-/// Loads the permanent version, own or inherited, that `change` of the published `request` replaced.
-pub(in crate::http::routes) fn replaced_version<'v>(
-    view: &SnapshotView<'v>,
-    history: &mut History<'_, SnapshotView<'v>>,
-    request: &PublishRequest,
-    change: &RequestedChange<'_>,
-) -> Result<Option<Version>, ReadError> {
-    let key = change.key;
-    let own = history.permanent_at(&request.namespace, key, change.base_version)?;
-    let inherited = request
-        .inheritance
-        .as_ref()
-        .and_then(|recorded| recorded.inherited.get(key));
-    match inherited.filter(|_| own.digest.is_none() && !own.is_lost) {
-        Some(origin) => {
-            let permanent = history.permanent_at(&origin.namespace, key, origin.version)?;
-            view.version(&origin.namespace, key, permanent.number)
-        }
-        None => view.version(&request.namespace, key, own.number),
-    }
 }
 
 /// What a revert publishes for one key.
@@ -354,34 +344,25 @@ impl Planner<'_, '_, '_> {
         let Some((current, after)) = current.and_then(|version| version.value).zip(change.value) else {
             return Ok(Reverted::NothingLeft);
         };
-        let lines = ValueChange::between(before.as_ref(), Some(after));
-        if lines.carried_by(Some(&current)) == Carried::Nothing {
-            // A request that only moved lines has none of its own to be recognised by.
-            if lines.carried_by(Some(after)) == Carried::Nothing
-                && let Some(merged) = before.as_ref().and_then(|before| merge(Some(after), &current, before))
-                && merged.conflicts.is_empty()
-                && merged.value != current
-            {
-                return Ok(Reverted::To(Target::Merged(merged.value)));
-            }
-            // A descendant's own value can have the same words by chance.
-            let is_partly_kept = self.namespace == source
-                && before
-                    .as_ref()
-                    .is_some_and(|before| keeps_part_of_change(before, after, &current));
-            if !is_partly_kept {
-                let file = self.edited_file(key, before, after, current)?;
-                return Ok(file.map_or(Reverted::NothingLeft, Reverted::Overwritten));
-            }
+        let edits = Edits::between(key, before.as_ref(), Some(after));
+        let fate = edits.fate_in(Some(&current));
+        // A descendant's other value is its own, and no edit of the request's.
+        if self.namespace != source && fate != Fate::Kept {
+            return Ok(Reverted::NothingLeft);
         }
-        let merged = before
-            .as_ref()
-            .and_then(|before| merge_inverse(before, after, &current));
-        if let Some(value) = merged.filter(|merged| *merged != current) {
-            return Ok(Reverted::To(Target::Merged(value)));
+        // A request that changed only the layout has no places.
+        if (fate != Fate::Dropped || edits.is_empty())
+            && let Some(before) = &before
+            && let Some(merged) = ValueEdit::new(key, before, after).take_out_of(&current)
+            && merged != current
+        {
+            return Ok(Reverted::To(Target::Merged(merged)));
         }
-        let file = self.edited_file(key, before, after, current)?;
-        Ok(file.map_or(Reverted::Unmergeable, Reverted::Conflict))
+        let file = self.edited_file(key, before, after, current, fate)?;
+        Ok(match fate {
+            Fate::Kept => file.map_or(Reverted::Unmergeable, Reverted::Conflict),
+            Fate::Edited | Fate::Dropped => file.map_or(Reverted::NothingLeft, Reverted::Overwritten),
+        })
     }
 
     /// Returns `None` unless all three values are files that may be merged and shown.
@@ -391,6 +372,7 @@ impl Planner<'_, '_, '_> {
         before: Option<ConfigValue>,
         after: &ConfigValue,
         current: ConfigValue,
+        fate: Fate,
     ) -> Result<Option<Box<EditedFile>>, ReadError> {
         let Some(before) = before else {
             return Ok(None);
@@ -407,6 +389,7 @@ impl Planner<'_, '_, '_> {
             before,
             after: after.clone(),
             current,
+            fate,
         })))
     }
 
@@ -476,10 +459,17 @@ impl Planner<'_, '_, '_> {
                 && self.history.repeats_failure(namespace, key, failure, Some(&value))?
                 && let Some(before) = self.plain_value(namespace, key, failure.base)?
                 && let Some(failed) = self.plain_value(namespace, key, failure.version)?
-                && let Some(merged) = merge_inverse(&before, &failed, &value)
+                && let Some(merged) = ValueEdit::new(key, &before, &failed).take_out_of(&value)
             {
                 target = Target::Merged(merged);
             }
+        }
+        // A version can have failed although a later one has delivered its edits.
+        if let Target::Earlier(layer) = &mut target
+            && let Some(failure) = self.history.failure_in(namespace, key, layer)?
+            && !failure.rollout.is_below(namespace)
+        {
+            *layer = self.history.last_good_at(namespace, key, layer.number)?;
         }
         Ok(target)
     }

@@ -98,6 +98,7 @@ pub(super) fn review_view(
     let unmet_rules = counted.unmet_rules.into_iter().filter(|_| is_open);
     let to_view = |unmet| unmet_rule_view(view, request, identity, unmet, may_name);
     Ok(ReviewView {
+        reverts: super::reverted::target_of(gate.view, request)?,
         approvals_missing,
         own_approval: None,
         reason_erased: None,

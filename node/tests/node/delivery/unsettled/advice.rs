@@ -432,8 +432,8 @@ async fn hidden_change_is_finished_once_its_switch_is_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn revert_conflicts_where_a_later_edit_keeps_part_of_a_value() {
-    let line = |host: &str, port: u32, rate: u32| format!("server {host}.svc:{port};\n\nrate {rate};\n");
+async fn revert_names_the_value_that_a_later_edit_has_changed() {
+    let line = |host: &str, port: u32, rate: u32| format!("server: {host}.svc:{port}\n\nrate: {rate}\n");
     let in_file = |host, port, rate| json!({FILE: line(host, port, rate)});
     let beside_file = |host, port, rate| json!({FILE: line(host, port, 1), "rate": rate});
     let in_key = |host, port, rate| json!({"url": format!("{host}.svc:{port}"), "rate": rate});
@@ -444,14 +444,8 @@ async fn revert_conflicts_where_a_later_edit_keeps_part_of_a_value() {
         site.publish(PARENT, values("prod", 80, 20)).await;
         let harm = site.publish_body(PARENT, changes(values("staging", 80, 2))).await;
         site.publish(PARENT, values("staging", 90, 2)).await;
-        let revert = json!({"reverts": harm["id"]});
-        let refused = site.tree.dry_run(&site.paths[PARENT], revert).await;
-        refused.assert_status(409);
-        refused.assert_contains("conflict with reverting");
-
-        site.publish(PARENT, values("live", 90, 2)).await;
-        take_back(&site, &harm, "revert").await;
-        assert_served(&site, values("live", 90, 20)).await;
+        assert_warns(&take_back(&site, &harm, "revert").await, "NotReverted");
+        assert_served(&site, values("staging", 90, 20)).await;
     }
 }
 

@@ -12,7 +12,7 @@ async fn source(tree: &Tree, request: &Value) -> HttpResponse {
     tree.user("eve").post("/promotion/source", body).await
 }
 
-async fn plan(from: &Tree, request: &Value, to: &str) -> Value {
+pub(super) async fn plan(from: &Tree, request: &Value, to: &str) -> Value {
     let found = source(from, request).await;
     found.assert_status(200);
     let body = json!({"namespace": to, "edits": found.json()["edits"]});
@@ -21,7 +21,7 @@ async fn plan(from: &Tree, request: &Value, to: &str) -> Value {
     planned.json()
 }
 
-async fn assert_refused(tree: &Tree, request: &Value, why: &str) {
+pub(super) async fn assert_refused(tree: &Tree, request: &Value, why: &str) {
     let refused = source(tree, request).await;
     refused.assert_status(409);
     assert!(refused.text.contains(why), "{}", refused.text);
@@ -146,11 +146,15 @@ async fn reverted_request_is_refused_and_a_followed_up_one_is_not() {
 #[tokio::test(flavor = "multi_thread")]
 async fn source_tells_how_far_each_value_got() {
     let site = Site::staged(json!({"host": "a", "pool": 1}), json!({})).await;
+    site.publish_and_deliver(PARENT, changes(json!({"port": 1}))).await;
     let request = site.publish(PARENT, json!({"pool": 2})).await;
     site.decide(PARENT, "promote", &request).await;
-    let body = json!({"namespace": site.tree.parent, "keys": ["host", "pool"]});
+    let body = json!({"namespace": site.tree.parent, "keys": ["host", "pool", "port"]});
     let found = site.tree.user("eve").post("/promotion/source", body).await.json();
-    assert_eq!(found["summary"], "delivered (1 key), rolling out (1 key)");
+    assert_eq!(
+        found["summary"],
+        "delivered (1 key), published, not monitored (1 key), rolling out (1 key)"
+    );
 
     site.decide(PARENT, "abort", &request).await;
     assert_refused(&site.tree, &request, "failed or was aborted").await;
@@ -168,4 +172,32 @@ async fn one_plan_merges_only_a_few_of_the_longest_files() {
     prod.publish(&prod.parent, files(1, 6)).await;
     let planned = plan(&tree, &request, &prod.parent).await;
     assert_eq!(field_values(&planned["conflicts"], "key"), ["e"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn planned_revert_is_recorded_until_it_is_reverted() {
+    let tree = Tree::parent(json!({})).await;
+    tree.publish(&tree.parent, json!({"pool": 1})).await;
+    let request = tree.publish(&tree.parent, json!({"pool": 2})).await;
+    let planned = merged(changes(json!({"pool": 1})), json!({"reverts": request["id"]}));
+    let revert = tree.publish_body(&tree.parent, planned).await;
+    assert_refused(&tree, &request, "was reverted").await;
+    tree.publish_body(&tree.parent, json!({"reverts": revert["id"]})).await;
+    source(&tree, &request).await.assert_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn fix_is_promoted_whole_onto_last_good_values() {
+    let values = json!({"host": "old", "pool": 5});
+    let staging = Site::staged(values.clone(), json!({})).await;
+    let prod = Site::staged(values, json!({})).await;
+    for site in [&staging, &prod] {
+        site.publish_and_abort(PARENT, json!({"host": "new", "pool": 500}))
+            .await;
+    }
+    let fix = staging
+        .publish_and_deliver(PARENT, changes(json!({"host": "new", "pool": 50})))
+        .await;
+    let planned = plan(&staging.tree, &fix, &prod.tree.parent).await;
+    assert_eq!(field_values(&planned["changes"], "key"), ["host", "pool"], "{planned}");
 }

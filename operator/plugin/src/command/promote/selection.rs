@@ -24,6 +24,8 @@ pub(super) struct Sides {
 pub(super) struct Selection {
     /// The target's new values. `None` deletes a key.
     pub(super) changes: BTreeMap<ConfigKey, Option<ConfigValue>>,
+    /// What applications have instead of those of the target's values that have failed.
+    pub(super) last_good: BTreeMap<ConfigKey, ConfigValue>,
     pub(super) source: PromotionSourceView,
     /// What reviewers must know about some of the keys.
     pub(super) caveat: Option<String>,

@@ -101,6 +101,7 @@ pub(super) async fn select(
     let verb = if keys.is_empty() { "leaves out" } else { "copies" };
     Ok(Selection {
         changes,
+        last_good: BTreeMap::new(),
         source,
         caveat: caveat(
             &format!("{verb} values that failed or were aborted in a rollout"),

@@ -1,8 +1,8 @@
-//! Shows the lines that keep a revert from being merged, and lets the user choose between them.
+//! Shows the lines that keep a revert or promotion from being merged, and lets the user choose between them.
 
 use confman_api::change_set::ChangeSetBody;
 use confman_api::client::ClientError;
-use confman_api::merge::{CONFLICT_END, CONFLICT_START, ConflictedFile};
+use confman_api::merge::{CONFLICT_END, CONFLICT_START, ConflictedFile, has_conflict_markers};
 
 use crate::change::editor::Editor;
 use crate::client::nodes::NodeConnection;
@@ -14,23 +14,41 @@ fn files_of(error: &ClientError) -> &[ConflictedFile] {
     error.problem().map_or(&[], |problem| problem.conflicts.as_slice())
 }
 
-/// Prints the conflicts in `error`, if it has any, with the line numbers that an editor would show.
+/// Prints the conflicts in `error`, if it has any.
 pub(super) fn print(error: &ClientError) {
     for file in files_of(error) {
-        let mut shown = vec![format!(
-            "CONFLICT in {}: ours is the current text, theirs is the reverted one",
-            file.key.shown()
-        )];
-        let mut is_inside = false;
-        for (index, line) in file.text.lines().enumerate() {
-            is_inside |= line == CONFLICT_START;
-            if is_inside {
-                shown.push(format!("{:>5}  {line}", index + 1));
-            }
-            is_inside &= line != CONFLICT_END;
-        }
-        print_notice(&sanitize_diff(&shown.join("\n")));
+        print_notice(&sanitize_diff(&format!(
+            "CONFLICT in {}: ours is the current text, theirs is the reverted one\n{}",
+            file.key.shown(),
+            numbered(file)
+        )));
     }
+}
+
+/// Returns the conflicts of `file`, with the line numbers that an editor would show.
+pub(in crate::command) fn numbered(file: &ConflictedFile) -> String {
+    let (mut shown, mut is_inside) = (Vec::new(), false);
+    for (index, line) in file.text.lines().enumerate() {
+        is_inside |= line == CONFLICT_START;
+        if is_inside {
+            shown.push(format!("{:>5}  {line}", index + 1));
+        }
+        is_inside &= line != CONFLICT_END;
+    }
+    shown.join("\n")
+}
+
+/// Opens `file` in the editor, and returns what was saved.
+pub(in crate::command) fn edit(file: &ConflictedFile, editor: &mut Editor) -> Result<String, Failure> {
+    let text = editor.edit_text(file.key.as_str(), &file.text)?;
+    if text.trim().is_empty() {
+        return Err(FailureKind::Usage.with_message("the file is empty, so nothing was submitted"));
+    }
+    if has_conflict_markers(&text) {
+        let key = file.key.shown();
+        return Err(FailureKind::Rejected.with_message(format!("{key} still has conflict markers; remove them")));
+    }
+    Ok(text)
 }
 
 /// Opens each conflicting file of the revert in `body`, and returns what was saved. Other errors are left to the submission.
@@ -45,10 +63,7 @@ pub(super) async fn resolve(
     print(&error);
     let mut files = files_of(&error).to_vec();
     for file in &mut files {
-        file.text = editor.edit_text(file.key.as_str(), &file.text)?;
-        if file.text.trim().is_empty() {
-            return Err(FailureKind::Usage.with_message("the file is empty, so nothing was submitted"));
-        }
+        file.text = edit(file, editor)?;
     }
     Ok(files)
 }

@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use super::backend::Backend;
 use super::reply::{self, Reply, failure_to_problem};
 use crate::backend::kubernetes::create_and_await_acceptance;
-use crate::change::proposal::planned_changes;
+use crate::change::proposal::{planned_changes, planned_revert};
 use crate::change::value::RequestArgs;
 use crate::command::decide::{self, DecisionInput};
 use crate::governance::Governed;
@@ -134,7 +134,8 @@ pub(in crate::command) fn build_object(
         None => planned_changes(plan).map_err(failure_to_problem)?,
     };
     let spec = json!({"namespaceRef": {"name": config_namespace}, "changes": changes, "reason": body.reason,
-        "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision, "amends": body.amends});
+        "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision, "amends": body.amends,
+        "reverts": planned_revert(plan)});
     let request_args = RequestArgs {
         terms: body.terms().into(),
         ..RequestArgs::default()

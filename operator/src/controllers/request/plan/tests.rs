@@ -96,6 +96,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
     });
     let request = request.expect("a view");
     let review = ReviewView {
+        reverts: None,
         reason_erased: None,
         comment_erased: None,
         approvals_missing: None,

@@ -114,5 +114,6 @@ fn rollback_spec(command: &RollBackEntry) -> RequestSpec {
         terms: Terms::default(),
         expected_revision: None,
         amends: None,
+        reverts: None,
     }
 }
