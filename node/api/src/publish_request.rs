@@ -330,6 +330,9 @@ pub struct UnsettledView {
     pub request_id: String,
     /// The change, its state, and the command that settles it. Never contains a secret.
     pub message: String,
+    /// The first 1,000 lines of the requested text that come from the change, if it is still in its rollout. Numbered from 1.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lines: Vec<usize>,
 }
 
 /// A key that changed after a request was submitted.

@@ -11,6 +11,7 @@ mod flatten;
 mod locks;
 mod merge;
 mod nested;
+mod precedence;
 mod profiles;
 mod settings;
 #[cfg(test)]
@@ -31,7 +32,8 @@ pub use self::files::{SHARED_FILES, file_stem, is_named_after, is_spring_file};
 use self::flatten::{FlattenError, Flattener, Properties};
 pub use self::locks::FinalLocks;
 pub use self::merge::{ChangedProperties, changed_property_names};
-pub use self::settings::{Setting, visit_file_settings};
+pub use self::precedence::KeyProperties;
+pub use self::settings::{Setting, find_repeated_property, visit_file_settings};
 pub use crate::compat::spring::*;
 
 /// One namespace that contributes to an application's configuration, with its own (not inherited) keys.

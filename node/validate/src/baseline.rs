@@ -1,18 +1,20 @@
-//! Finds the values that a change is compared with while other changes of its keys are unsettled. Diffs and warnings
-//! share these answers, which all come from [`History`].
+//! Finds the values that a change is compared with. Diffs, approver rules and warnings all start from
+//! [`History::last_good_as_of`].
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::cluster_version::Feature;
 use confman_core::entry::{Origin, VersionFailure};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::publish_request::RequestedChange;
+use confman_core::places::Edits;
+use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::rollout::HeldValues;
 use confman_core::snapshot::{Snapshot, inheritance_layers};
-use confman_core::unsettled::{Carried, Cause, Changed, History, Layer, Stack, Unsettled, View, Withheld};
+use confman_core::unsettled::{Cause, Changed, History, Layer, Stack, Unsettled, View, Withheld};
 use confman_core::value::ConfigValue;
 
+use super::relations::{Delivery, Intent};
+use super::remains::Remains;
 use super::{Gate, MayRead};
 
 /// Looks beneath the unsettled changes that concern one namespace.
@@ -99,68 +101,80 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
             .carried_changes(stack.namespace().unwrap_or(self.namespace), key, stack, value)
     }
 
-    /// Returns the namespace's own layer on the old side of the diff of `change`. It lies beneath temporary changes, and
-    /// beneath the failed ones that `change` carries, so that the diff shows what is carried.
-    pub(crate) fn old_layer(&mut self, change: &RequestedChange<'_>) -> Result<Layer, V::Error> {
-        let key = change.key;
-        let permanent = self.history.permanent_at(self.namespace, key, change.base_version)?;
-        let Some(mut stack) = self.own_stack(key)? else {
-            return Ok(permanent);
-        };
-        let carried = self.carried_changes(key, &stack, change.value)?;
-        let failed = carried.into_iter().find(|carried| carried.change.has_failed());
-        let failed_index = failed.map(|failed| failed.change.first_index);
-        let Some(failed_index) = failed_index.filter(|index| *index <= permanent.index) else {
-            return Ok(permanent);
-        };
-        stack.unsettled.retain(|(layer, _)| layer.index < failed_index);
-        Ok(stack.lasting().clone())
+    /// Returns the namespace's own layer on the old side of the diff of `change`. Later failures do not alter the diff of
+    /// a published request.
+    pub(crate) fn old_layer(
+        &mut self,
+        request: &PublishRequest,
+        change: &RequestedChange<'_>,
+    ) -> Result<Layer, V::Error> {
+        self.history.last_good_as_of(
+            self.namespace,
+            change.key,
+            change.base_version,
+            request.published_index(),
+        )
     }
 
-    /// Returns the value that the namespace inherits for `key` without the temporary and failed changes.
-    pub(crate) fn permanent_inherited(&mut self, key: &ConfigKey) -> Result<Option<Origin>, V::Error> {
-        let ancestors: Vec<_> = self.providers.iter().filter(|path| *path != self.namespace).collect();
-        let mut passing = Vec::<Arc<Unsettled>>::new();
-        for ancestor in &ancestors {
-            if let Some(stack) = self.history.stack(ancestor, key, &self.withheld)? {
-                let changes = stack.changes();
-                passing.extend(
-                    changes
-                        .filter(|unsettled| unsettled.change.is_temporary() || unsettled.change.has_failed())
-                        .cloned(),
-                );
-            }
+    /// Returns the last good value that the namespace inherits for `key`.
+    pub(crate) fn last_good_inherited(&mut self, key: &ConfigKey) -> Result<Option<Origin>, V::Error> {
+        let ancestors = self.providers.iter().filter(|path| *path != self.namespace);
+        last_good_among(self.gate.view, &mut self.history, ancestors.collect(), key)
+    }
+
+    /// Returns the last good value of `key`, own or inherited.
+    pub(crate) fn last_good_effective(&mut self, key: &ConfigKey) -> Result<Option<Origin>, V::Error> {
+        last_good_among(self.gate.view, &mut self.history, self.providers.iter().collect(), key)
+    }
+
+    /// Returns what the change of `layer` in `stack` has edited, and what `value` has left of it. The caller makes sure
+    /// that neither is secret.
+    pub(crate) fn compare_with_layer(
+        &mut self,
+        key: &ConfigKey,
+        stack: &Stack,
+        layer: &Layer,
+        value: Option<&ConfigValue>,
+    ) -> Result<(Edits, Remains), V::Error> {
+        let owner = stack.namespace().unwrap_or(self.namespace);
+        let beneath = stack
+            .layers()
+            .find(|other| other.original < layer.original && other.digest != layer.digest);
+        let before = self.own_or_inherited(owner, key, beneath.unwrap_or(&stack.settled))?;
+        let settled = self.own_or_inherited(owner, key, &stack.settled)?;
+        let after = self.history.value(owner, key, layer.number)?;
+        let edits = Edits::between(key, before.as_ref(), after.as_ref());
+        let remains = Remains::find(&edits, value, settled.as_ref());
+        Ok((edits, remains))
+    }
+
+    /// Loads the value of `layer` or, if the namespace itself has none there, the inherited one unless that is secret.
+    fn own_or_inherited(
+        &mut self,
+        owner: &NamespacePath,
+        key: &ConfigKey,
+        layer: &Layer,
+    ) -> Result<Option<ConfigValue>, V::Error> {
+        if layer.digest.is_none()
+            && owner == self.namespace
+            && let Some(origin) = self.last_good_inherited(key)?
+        {
+            let version = self.gate.view.version(&origin.namespace, key, origin.version)?;
+            return Ok(version
+                .filter(|version| !self.gate.is_secret(version))
+                .and_then(|version| version.value));
         }
-        let view = View {
-            providers: ancestors,
-            omitted: passing.iter().map(|unsettled| &unsettled.change).collect(),
-        };
-        self.history.effective_value(&view, key, |_, own| own)
+        self.history.value(owner, key, layer.number)
     }
 
-    /// Returns the effective value of `key` without the temporary and failed changes among its `stacks`.
-    pub(crate) fn lasting_value(&mut self, key: &ConfigKey, stacks: &[Stack]) -> Result<Option<Origin>, V::Error> {
-        let changes = stacks
-            .iter()
-            .flat_map(Stack::changes)
-            .map(|unsettled| &unsettled.change);
-        let view = View {
-            providers: self.providers.iter().collect(),
-            omitted: changes
-                .filter(|change| change.is_temporary() || change.has_failed())
-                .collect(),
-        };
-        self.history.effective_value(&view, key, |_, own| own)
-    }
-
-    /// Lists the remembered failures, own and inherited, that `value` repeats in whole or in part, and that no stack has
-    /// any more. What applications already have does not count. A secret is compared only if `value` `is_stored` already.
+    /// Lists the remembered failures, own and inherited, with what `value` has left of each, unless a stack still has
+    /// them. A secret is compared only if `value` `is_stored` already.
     pub(crate) fn past_failures(
         &mut self,
         key: &ConfigKey,
         value: Option<&ConfigValue>,
         is_stored: bool,
-    ) -> Result<Vec<(NamespacePath, VersionFailure)>, V::Error> {
+    ) -> Result<Vec<(NamespacePath, VersionFailure, Remains)>, V::Error> {
         let mut repeated = Vec::new();
         let gate = self.gate;
         for provider in &self.providers {
@@ -169,11 +183,11 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                 || gate.is_secret_key(provider, key) || value.is_some_and(|value| value.protection().is_some());
             if !outcomes.failures().is_empty() && (is_stored || !is_secret()) {
                 let stack = self.history.stack(provider, key, &self.withheld)?;
-                let settled = match &stack {
-                    Some(stack) => stack.settled.clone(),
-                    None => self.history.top(provider, key)?,
-                };
-                let good = self.history.value(provider, key, settled.number)?;
+                let last_good = last_good_layer(gate.view, &mut self.history, provider, key)?;
+                let good = gate.view.version(provider, key, last_good.number)?;
+                let good = good
+                    .filter(|version| !gate.is_secret(version))
+                    .and_then(|version| version.value);
                 for failure in outcomes.failures() {
                     let mut unsettled = stack.iter().flat_map(|stack| &stack.unsettled);
                     if unsettled.any(|(layer, listed)| layer.original == failure.version && listed.change.has_failed())
@@ -185,17 +199,15 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                     if !is_stored && self.gate.has_secrets(&failed) {
                         continue;
                     }
-                    let is_same = value.map(ConfigValue::digest) == failure.digest && failure.digest != settled.digest;
-                    let change = self
-                        .history
-                        .failed_change(provider, key, failure)?
-                        .filter(|_| !is_secret() && value.is_some());
-                    if is_same
-                        || change
-                            .is_some_and(|change| change.beyond(good.as_ref()).carried_by(value) != Carried::Nothing)
-                    {
-                        repeated.push((provider.clone(), failure.clone()));
-                    }
+                    let is_same =
+                        value.map(ConfigValue::digest) == failure.digest && failure.digest != last_good.digest;
+                    let edits = self.history.failed_edits(provider, key, failure)?;
+                    let edits = edits.filter(|_| !is_secret() && value.is_some() && !failure.are_edits_delivered);
+                    let mut remains = edits
+                        .map(|edits| Remains::find(&edits, value, good.as_ref()))
+                        .unwrap_or_default();
+                    remains.is_kept |= is_same;
+                    repeated.push((provider.clone(), failure.clone(), remains));
                 }
             }
             if value.is_none() || self.gate.view.live_head(provider, key)?.is_some() {
@@ -220,6 +232,73 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
             Cause::Rollout(_) | Cause::Temporary(_) => unsettled.to_string(),
         }
     }
+}
+
+pub(crate) fn last_good_layer<V: Snapshot>(
+    view: &V,
+    history: &mut History<'_, V>,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+) -> Result<Layer, V::Error> {
+    history.last_good_at(namespace, key, last_version(view, namespace, key)?)
+}
+
+/// Resolves `key` through the last good layers of `providers`, which are given nearest first.
+fn last_good_among<V: Snapshot>(
+    state: &V,
+    history: &mut History<'_, V>,
+    providers: Vec<&NamespacePath>,
+    key: &ConfigKey,
+) -> Result<Option<Origin>, V::Error> {
+    let mut origins = BTreeMap::new();
+    for &provider in &providers {
+        let layer = last_good_layer(state, history, provider, key)?;
+        if let Some(digest) = layer.digest {
+            origins.insert(
+                provider.clone(),
+                Origin {
+                    namespace: provider.clone(),
+                    version: layer.number,
+                    digest,
+                },
+            );
+        }
+    }
+    let view = View {
+        providers,
+        omitted: Vec::new(),
+    };
+    history.effective_value(&view, key, |provider, (_, is_final)| {
+        (origins.get(provider).cloned(), is_final)
+    })
+}
+
+/// Lists the values that an edit replaces along with the `published` one: the last good value, and the temporary ones that
+/// it ends. A setting that differs from any of them needs its approver, as it would under a key of its own.
+pub(crate) fn replaced_values<V: Snapshot>(
+    history: &mut History<'_, V>,
+    key: &ConfigKey,
+    published: Option<&Origin>,
+    intent: Intent<'_>,
+) -> Result<Vec<Option<ConfigValue>>, V::Error> {
+    let Some(Origin { namespace, version, .. }) = published else {
+        return Ok(vec![None]);
+    };
+    let mut numbers = BTreeSet::from([*version]);
+    if !matches!(intent.delivery, Delivery::Ending(_)) {
+        numbers.insert(history.last_good_at(namespace, key, *version)?.number);
+    }
+    if matches!(intent.delivery, Delivery::Ordinary | Delivery::Urgent) {
+        let mut layer = history.at(namespace, key, *version)?;
+        while layer.temporary.is_some() {
+            numbers.insert(layer.number);
+            layer = history.at(namespace, key, layer.original.saturating_sub(1))?;
+        }
+    }
+    numbers
+        .into_iter()
+        .map(|number| history.value(namespace, key, number))
+        .collect()
 }
 
 /// Returns the version with which `key` has changed since version `base`, if it has.

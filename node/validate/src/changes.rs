@@ -1,6 +1,8 @@
 //! Computes the effective values before and after a publish request, for reviewers and webhooks. Secrets are
 //! masked.
 
+use std::collections::BTreeSet;
+
 use confman_api::diff::{DiffEntryView, DiffView};
 use confman_api::effective_change::{EffectiveChangeView, EffectiveValue};
 use confman_api::publish_request::UnsettledView;
@@ -8,16 +10,22 @@ use confman_core::effect::{Effect, KeyEffect, Origin};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::json::pointer_token;
+use confman_core::places::Outline;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::Snapshot;
-use confman_core::unsettled::{History, Layer, Unsettled};
+use confman_core::unsettled::{History, Layer, Stack, Unsettled};
+use confman_core::value::ValueType;
 
 use crate::baseline::Baseline;
 use crate::large_work::diff;
+use crate::remains::{at_places, has_places};
+use crate::warnings::summarise_names;
 use crate::{Gate, MayRead};
 
 /// Maximum number of unsettled changes in a response.
 const MAX_UNSETTLED_CHANGES: usize = 50;
+/// Maximum number of lines that are attributed to one of them.
+const MAX_MARKED_LINES: usize = 1_000;
 
 /// The effective value of one key before and after a change; `None` where the key has no value.
 pub struct KeyDiff<'r> {
@@ -59,7 +67,7 @@ impl KeyDiff<'_> {
     }
 }
 
-/// Returns the diff for one `change` of `request` against the permanent value, in the request's own namespace.
+/// Returns the diff for one `change` of `request` against the last good value, in the request's own namespace.
 ///
 /// `effect` may be given for an open request. Its new override is compared with the value that is inherited now.
 pub fn diff_for_request<'r, V: Snapshot>(
@@ -69,12 +77,12 @@ pub fn diff_for_request<'r, V: Snapshot>(
     effect: Option<&Effect>,
 ) -> Result<KeyDiff<'r>, V::Error> {
     let (gate, key) = (baseline.gate, change.key);
-    let old = baseline.old_layer(change)?;
+    let old = baseline.old_layer(request, change)?;
     let before = match load_layer(gate, &request.namespace, key, &old)? {
         Some(own) => Some(own),
         None if request.state.is_final() => load_recorded(gate, request, key)?,
         None => {
-            let inherited = baseline.permanent_inherited(key)?;
+            let inherited = baseline.last_good_inherited(key)?;
             inherited.map(|origin| load_value(gate, key, &origin)).transpose()?
         }
     };
@@ -155,15 +163,55 @@ pub fn unsettled_changes<V: Snapshot>(
                 let diff = KeyDiff { key, before, after }.mask_if(is_secret);
                 let summary = diff.to_view(&request.namespace).summary;
                 let cause = baseline.describe(unsettled, may_read);
+                let (places, lines) = if diff.is_secret() || baseline.has_secrets(key, &stack)? {
+                    (String::new(), Vec::new())
+                } else {
+                    locate(baseline, &change, &stack, layer, unsettled)?
+                };
+                let (reach, marked) = (describe_reach(unsettled), describe_lines(&lines));
                 listed.push(UnsettledView {
                     key: key.clone(),
                     request_id: unsettled.change.id(),
-                    message: format!("{} the change {summary}: {cause}", describe_reach(unsettled)),
+                    message: format!("{reach} the change {summary}{places}{marked}: {cause}"),
+                    lines,
                 });
             }
         }
     }
     Ok(listed)
+}
+
+/// Names the places that `unsettled` has edited in a file or object. If it is still in its rollout, also lists the lines of
+/// `change` that come from it, which the diff does not show.
+fn locate<V: Snapshot>(
+    baseline: &mut Baseline<'_, V>,
+    change: &RequestedChange<'_>,
+    stack: &Stack,
+    layer: &Layer,
+    unsettled: &Unsettled,
+) -> Result<(String, Vec<usize>), V::Error> {
+    let Some(value) = change.value.filter(|value| has_places(value)) else {
+        return Ok((String::new(), Vec::new()));
+    };
+    let (edits, remains) = baseline.compare_with_layer(change.key, stack, layer, Some(value))?;
+    let mut lines = BTreeSet::new();
+    if !unsettled.is_passing() && value.value_type() == ValueType::String {
+        let outline = Outline::of(change.key, Some(value));
+        lines.extend(remains.kept.iter().flat_map(|place| outline.lines_of(place)));
+    }
+    Ok((
+        at_places(edits.places()),
+        lines.into_iter().take(MAX_MARKED_LINES).collect(),
+    ))
+}
+
+fn describe_lines(lines: &[usize]) -> String {
+    let names = summarise_names(lines.iter().map(usize::to_string));
+    match lines {
+        [] => String::new(),
+        [_] => format!(", from which this request has line {names}"),
+        [_, _, ..] => format!(", from which this request has lines {names}"),
+    }
 }
 
 const fn describe_reach(unsettled: &Unsettled) -> &'static str {
@@ -231,7 +279,7 @@ fn load_layer<V: Snapshot>(
     Ok(has_value.then(|| stored_value(gate, namespace, layer.number, version)))
 }
 
-/// Loads the inherited value that `request` has recorded for `key` or, if that was temporary, the one beneath it.
+/// Loads the inherited value that `request` has recorded for `key` or, if that was temporary or failed, the one beneath it.
 fn load_recorded<V: Snapshot>(
     gate: &Gate<'_, V>,
     request: &PublishRequest,
@@ -244,8 +292,9 @@ fn load_recorded<V: Snapshot>(
     else {
         return Ok(None);
     };
-    let permanent = History::new(gate.view).permanent_at(&origin.namespace, key, origin.version)?;
-    load_layer(gate, &origin.namespace, key, &permanent)
+    let good =
+        History::new(gate.view).last_good_as_of(&origin.namespace, key, origin.version, request.published_index())?;
+    load_layer(gate, &origin.namespace, key, &good)
 }
 
 /// Diffs each key's effective value before and after the request. Returns `None` if history retention has dropped one

@@ -25,6 +25,7 @@ pub mod offline;
 mod origins;
 mod plain_secrets;
 mod relations;
+mod remains;
 mod rollout;
 mod rule_patterns;
 mod schema_keywords;
@@ -76,7 +77,7 @@ use self::temporary::ExpiringRequests;
 use self::verdict::validates_effective_views;
 use self::violations::ValidationPurpose;
 pub use self::warnings::{
-    may_warn_about_write, projection_layout, shared_folder_warnings, standby_warnings_for_deploy,
+    Switch, may_warn_about_write, projection_layout, shared_folder_warnings, standby_warnings_for_deploy,
     standby_warnings_for_final, standby_warnings_for_settings,
 };
 use crate::large_work::{InputMeter, json_bytes};

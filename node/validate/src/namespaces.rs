@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use confman_core::access::Action;
-use confman_core::effect::{Effect, KeyEffect};
+use confman_core::effect::{Edit, Effect, KeyEffect};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, grants_new_right};
 use confman_core::outcome::{Outcome, Rejection};
@@ -109,24 +109,34 @@ impl Validator {
             let Some(first) = request.changes().next() else {
                 continue;
             };
-            let edit = request.to_value_edit();
-            let Some(effect) = Effect::compute_own_view(view, lineage, &edit, validates_effective_views(view)?)? else {
-                continue;
-            };
-            let schemas = ViewSchemas::new(self, view, &effect)?;
-            let mut violations = ViolationFinder::new(self, view, &edit, ValidationPurpose::Write)
-                .run(&schemas, &|_| false)?
-                .violations;
-            let plain = edit
-                .new_values()
-                .filter(|(key, value)| !schemas.own_rules(key).is_protected(value));
-            let changed = plain.filter(|(key, _)| effect.own_view().key(key).is_some_and(KeyEffect::changes_value));
-            violations.extend(changed.map(|(key, _)| plain_secrets::request_violation(key)));
+            let violations = self.violations_under(view, lineage, &request.to_value_edit())?;
             if !violations.is_empty() {
                 broken.push((request.id.clone(), first.key.clone(), limit_violations(violations)));
             }
         }
         Ok(broken)
+    }
+
+    /// Returns the violations that `edit` would add to the view of the first namespace of `lineage`, under its schemas.
+    pub(super) fn violations_under<V: Snapshot>(
+        &self,
+        view: &V,
+        lineage: &[Arc<ConfigNamespace>],
+        edit: &Edit<'_>,
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        let Some(effect) = Effect::compute_own_view(view, lineage, edit, validates_effective_views(view)?)? else {
+            return Ok(Vec::new());
+        };
+        let schemas = ViewSchemas::new(self, view, &effect)?;
+        let mut violations = ViolationFinder::new(self, view, edit, ValidationPurpose::Write)
+            .run(&schemas, &|_| false)?
+            .violations;
+        let plain = edit
+            .new_values()
+            .filter(|(key, value)| !schemas.own_rules(key).is_protected(value));
+        let changed = plain.filter(|(key, _)| effect.own_view().key(key).is_some_and(KeyEffect::changes_value));
+        violations.extend(changed.map(|(key, _)| plain_secrets::request_violation(key)));
+        Ok(violations)
     }
 
     /// Returns the violations of `schema_set` in the view of `path`, including secrets stored in plain text.

@@ -39,7 +39,8 @@ pub(super) struct Intent<'a> {
     pub(super) delivery: Delivery<'a>,
     /// The keys that a request lists, and does not write.
     pub(super) unchanged: &'a [&'a ConfigKey],
-    /// For an edit that waits for unfinished changes, the values beneath them. Approver rules compare with these.
+    /// For an edit that waits for unfinished changes, the values beneath them. Approver rules compare with these,
+    /// because the last good value may be one of those changes.
     pub(super) bases: &'a [(&'a ConfigKey, ConfigValue)],
 }
 

@@ -1,26 +1,66 @@
 //! Finds the patterns of approver rules that match a changed setting inside an object or a Spring file, such as `db.*`
 //! for `url` in the object `db`. `confman_core` cannot, because it neither parses nor decrypts values.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_core::cluster_version::CURRENT_RULES_VERSION;
-use confman_core::effect::{Edit, Effect, Origin, ViewEffect, spring_may_merge};
-use confman_core::ids::NamespacePath;
+use confman_core::effect::{Edit, Effect, ViewEffect, spring_may_merge};
+use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::setting_name::Spellings;
 use confman_core::snapshot::{Snapshot, lineage};
+use confman_core::unsettled::{Cause, History, Withheld};
+use confman_core::value::ConfigValue;
 use confman_formats::spring::changed_property_names;
 use confman_schema::Stopwatch;
 
 use super::deadline::check_deadline;
 use super::relations::Intent;
 use super::{MAX_INLINE_KEYS, ValidationError, Validator};
+use crate::baseline::replaced_values;
 use crate::large_work;
 
 fn cluster_version<V: Snapshot>(state: &V) -> Result<u16, ValidationError<V::Error>> {
     Ok(state.cluster()?.map_or(0, |cluster| cluster.version))
+}
+
+/// Like [`Effect::may_match_rules_inside`], and also true for an object beneath a temporary or failed scalar.
+fn may_match_inside<V: Snapshot>(state: &V, effect: &Effect, version: u16) -> Result<bool, V::Error> {
+    if version < CURRENT_RULES_VERSION || effect.rule_patterns().is_empty() {
+        return Ok(false);
+    }
+    let mut newest = BTreeMap::new();
+    for change in effect.replacements() {
+        let key = change.key();
+        if let Some(origin) = change.before()
+            && *newest.entry((key, &origin.namespace)).or_insert(origin.version) != origin.version
+            && let Some(value) = History::new(state).value(&origin.namespace, key, origin.version)?
+            && spring_may_merge(key, &value)
+        {
+            return Ok(true);
+        }
+    }
+    effect.may_match_rules_inside(state, version)
+}
+
+/// Lists the rollouts in which a failure would change the last good value of an edited key, and so outdate the patterns.
+pub(super) fn rollouts_with_edited_keys<V: Snapshot>(
+    state: &V,
+    effect: &Effect,
+) -> Result<BTreeSet<NamespacePath>, V::Error> {
+    let own = effect.own_view();
+    let withheld = Withheld::around(state, own.path())?;
+    let mut paths = BTreeSet::new();
+    for unsettled in withheld.changes() {
+        let mut keys = unsettled.change.keys().chain(unsettled.change.bases.keys());
+        if let Cause::Rollout(path) = &unsettled.cause
+            && keys.any(|key| own.key(key).is_some())
+        {
+            paths.insert(path.clone());
+        }
+    }
+    Ok(paths)
 }
 
 impl Validator {
@@ -46,7 +86,7 @@ impl Validator {
         let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
         self.defer_if(!is_small || !descendants.is_empty())?;
         match Effect::compute(state, &lineage(state.namespaces(), namespace), edit)? {
-            Some(effect) => Ok(effect.may_match_rules_inside(state, version)?),
+            Some(effect) => Ok(may_match_inside(state, &effect, version)?),
             None => Ok(false),
         }
     }
@@ -60,7 +100,7 @@ impl Validator {
         intent: Intent<'_>,
         started: Stopwatch,
     ) -> Result<Option<BTreeSet<String>>, ValidationError<V::Error>> {
-        if !effect.may_match_rules_inside(state, cluster_version(state)?)? {
+        if !may_match_inside(state, effect, cluster_version(state)?)? {
             return Ok(None);
         }
         self.defer_if(true)?;
@@ -68,49 +108,56 @@ impl Validator {
         let patterns = effect.rule_patterns().into_iter();
         let mut unmatched: Vec<_> = patterns.map(|it| (it, Spellings::of_pattern(it))).collect();
         let (mut matched, mut seen) = (BTreeSet::new(), BTreeSet::new());
+        let mut history = History::new(state);
         for change in effect.replacements() {
             let (key, sides) = (change.key(), [change.before(), change.after()]);
             let [old_source, new_source] = sides.map(|side| side.map(|origin| &origin.namespace));
             if !seen.insert((key, old_source, new_source)) {
                 continue;
             }
-            check_deadline(started)?;
-            let load = |origin: &Origin| {
-                let value = if origin.is_new() {
-                    new_values.get(key).copied().cloned()
-                } else if old_source == new_source
-                    && let Some((_, base)) = intent.bases.iter().find(|(listed, _)| *listed == key)
-                {
-                    Some(base.clone())
-                } else {
-                    state
-                        .version(&origin.namespace, key, origin.version)?
-                        .and_then(|it| it.value)
-                };
-                let structured = value.filter(|value| spring_may_merge(key, value));
-                let decrypt = |value| Cow::into_owned(self.host.decrypt_or_original(&origin.namespace, key, value));
-                Ok::<_, ValidationError<V::Error>>(structured.as_ref().map(decrypt))
+            let new = match change.after() {
+                Some(origin) if origin.is_new() => new_values.get(key).copied().cloned(),
+                Some(origin) => history.value(&origin.namespace, key, origin.version)?,
+                None => None,
             };
-            let [old, new] = sides.map(|side| side.map(load).transpose());
-            let (old, new) = (old?.flatten(), new?.flatten());
+            let new = self.structured_value(new_source, key, new);
             // An override pins every setting that it has, and `final` locks every one, even where the value stays.
             let all = old_source != new_source || effect.is_governance();
-            let (values, namespaces) = ([old.as_ref(), new.as_ref()], || effect.views().map(ViewEffect::path));
-            let names = large_work::run_on(values.into_iter().flatten(), || {
-                changed_property_names(key, values, all, namespaces())
-            });
-            // If the names are unknown, every rule applies.
-            let Some(names) = names else {
-                matched.extend(unmatched.drain(..).map(|(text, _)| text.to_owned()));
-                continue;
+            let old_values = match intent.bases.iter().find(|(listed, _)| *listed == key) {
+                Some((_, base)) if old_source == new_source => vec![Some(base.clone())],
+                Some(_) | None => replaced_values(&mut history, key, change.before(), intent)?,
             };
-            for name in &names {
+            for old in old_values {
                 check_deadline(started)?;
-                let name = Spellings::of_name(name);
-                let found = unmatched.extract_if(.., |(_, pattern)| pattern.matches(&name));
-                matched.extend(found.map(|(text, _)| text.to_owned()));
+                let old = self.structured_value(old_source, key, old);
+                let (values, namespaces) = ([old.as_ref(), new.as_ref()], || effect.views().map(ViewEffect::path));
+                let names = large_work::run_on(values.into_iter().flatten(), || {
+                    changed_property_names(key, values, all, namespaces())
+                });
+                // If the names are unknown, every rule applies.
+                let Some(names) = names else {
+                    matched.extend(unmatched.drain(..).map(|(text, _)| text.to_owned()));
+                    continue;
+                };
+                for name in &names {
+                    check_deadline(started)?;
+                    let name = Spellings::of_name(name);
+                    let found = unmatched.extract_if(.., |(_, pattern)| pattern.matches(&name));
+                    matched.extend(found.map(|(text, _)| text.to_owned()));
+                }
             }
         }
         Ok(Some(matched))
+    }
+
+    /// Returns `value` decrypted, if it can have settings inside.
+    fn structured_value(
+        &self,
+        owner: Option<&NamespacePath>,
+        key: &ConfigKey,
+        value: Option<ConfigValue>,
+    ) -> Option<ConfigValue> {
+        let value = value.filter(|value| spring_may_merge(key, value))?;
+        Some(self.host.decrypt_or_original(owner?, key, &value).into_owned())
     }
 }

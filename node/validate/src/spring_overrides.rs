@@ -10,11 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_core::effect::{Edit, Effect, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::snapshot::Snapshot;
+use confman_core::unsettled::History;
 use confman_formats::spring::{ChangedProperties, FinalLocks};
 use confman_schema::Stopwatch;
 
 use super::deadline::check_deadline;
 use super::{ValidationError, Validator};
+use crate::baseline::last_good_layer;
 use crate::large_work;
 
 impl Validator {
@@ -74,12 +76,20 @@ impl Validator {
             return Ok(merged);
         }
         let (namespace, new_values) = (effect.own_view().path(), edit.new_values().collect::<BTreeMap<_, _>>());
+        let mut history = History::new(state);
         for key in effect.merged_keys() {
-            let old = state.get_live_version(namespace, key)?.and_then(|live| live.value);
-            let [old, new] = [old.as_ref(), new_values.get(key).copied()]
-                .map(|it| Some(self.host.decrypt_or_original(namespace, key, it?)));
-            let (old, new) = (old.as_deref(), new.as_deref());
-            let changed = large_work::run_on(old.into_iter().chain(new), || ChangedProperties::between(key, old, new));
+            let live = state.live_head(namespace, key)?.map_or(0, |live| live.number);
+            let good = last_good_layer(state, &mut history, namespace, key)?.number;
+            let mut differences = Vec::new();
+            for number in BTreeSet::from([live, good]) {
+                let old = history.value(namespace, key, number)?;
+                let [old, new] = [old.as_ref(), new_values.get(key).copied()]
+                    .map(|it| Some(self.host.decrypt_or_original(namespace, key, it?)));
+                let (old, new) = (old.as_deref(), new.as_deref());
+                differences.push(large_work::run_on(old.into_iter().chain(new), || {
+                    ChangedProperties::between(key, old, new)
+                }));
+            }
             for view in effect.descendants() {
                 let unchanged = view.key(key).filter(|it| !it.changes_origin());
                 let Some(origin) = unchanged
@@ -95,7 +105,9 @@ impl Validator {
                 if overriding.is_some_and(|it| {
                     let plain = self.host.decrypt_or_original(&origin.namespace, key, &it);
                     let path = view.path();
-                    large_work::run_on([&it], || changed.affects(path, &plain))
+                    large_work::run_on([&it], || {
+                        differences.iter().any(|changed| changed.affects(path, &plain))
+                    })
                 }) {
                     merged.insert(view.path().clone());
                 }

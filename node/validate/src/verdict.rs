@@ -14,6 +14,7 @@ use confman_core::verdict::{OverrideImpact, ReadSet, ValidatedViews, Verdict};
 use confman_schema::{NamespaceDocument, PinnedValidators, SchemaSet, Stopwatch};
 
 use super::relations::Intent;
+use super::rule_patterns::rollouts_with_edited_keys;
 use super::view_schemas::ViewSchemas;
 use super::violations::{ValidationPurpose, ViolationFinder};
 use super::{MAX_INLINE_KEYS, MayRead, ValidationError, Validator};
@@ -94,11 +95,15 @@ impl Validator {
         if is_effective {
             let overridden = self.overridden_descendants(state, &effect, edit, started)?;
             let patterns = self.patterns_matched_inside(state, &effect, edit, intent, started)?;
+            let mut rollouts = report.rollouts.read;
+            if patterns.is_some() {
+                rollouts.extend(rollouts_with_edited_keys(state, &effect)?);
+            }
             let read_set = ReadSet {
                 cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
                 all_descendants: overridden.is_some(),
                 approver_rules: patterns.is_some(),
-                rollouts: report.rollouts.read,
+                rollouts,
             };
             verdict.views = Some(Box::new(ValidatedViews {
                 fingerprint: effect.fingerprint(state, &read_set)?,

@@ -11,6 +11,7 @@ mod lists;
 mod rendering;
 mod spellings;
 mod standby;
+mod switch;
 mod syntax;
 mod unsettled;
 
@@ -32,6 +33,7 @@ pub use self::advisory::may_warn_about_write;
 pub use self::folders::shared_folder_warnings;
 pub use self::rendering::projection_layout;
 pub use self::standby::{standby_warnings_for_deploy, standby_warnings_for_final, standby_warnings_for_settings};
+pub use self::switch::Switch;
 use super::baseline::Baseline;
 use super::relations::Intent;
 use super::verdict::validates_effective_views;
@@ -89,6 +91,7 @@ impl Validator {
                 let mut baseline = Baseline::new(&gate, &request.namespace)?;
                 // These come first, so that a long list does not cut them off.
                 warnings.extend(unsettled::request_warnings(&mut baseline, request, effect)?);
+                warnings.extend(unsettled::hidden_change_warnings(request, effect, may_read));
                 warnings.extend(failures::request_warnings(&mut baseline, request, may_read)?);
                 warnings.extend(folders::request_warnings(&gate, request, may_read)?);
                 warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read, true)?);
@@ -96,6 +99,10 @@ impl Validator {
             }
             (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
                 let schema = change.settings.governance.schema.as_ref();
+                if let Some(own) = view.namespaces().get(&request.namespace) {
+                    let settings = change.applied_to(&own.settings);
+                    warnings.extend(self.standby_warnings_for_schema(view, &own.path, &settings, may_read)?);
+                }
                 warnings.extend(self.binding_warnings(view, &request.namespace, schema)?);
                 self.plain_secret_warnings(view, &request.namespace, schema)
             }
@@ -184,7 +191,7 @@ impl Validator {
             let before = if stacks.is_empty() {
                 stored(change.and_then(KeyEffect::before))?
             } else {
-                stored(baseline.lasting_value(key, &stacks)?.as_ref())?
+                stored(baseline.last_good_effective(key)?.as_ref())?
             };
             let is_secret = gate.is_secret_key(namespace, key) || gate.has_secrets(&before);
             let old = before
@@ -260,7 +267,7 @@ fn denies_warnings<V: Snapshot>(view: &V, namespace: &NamespacePath) -> bool {
 }
 
 /// Joins the first few distinct `names`, followed by a count of the rest.
-fn summarise_names(names: impl IntoIterator<Item = String>) -> String {
+pub(crate) fn summarise_names(names: impl IntoIterator<Item = String>) -> String {
     let mut seen = BTreeSet::new();
     let mut distinct = names.into_iter().filter(|name| seen.insert(name.clone()));
     let first = distinct.by_ref().take(MAX_LISTED_NAMES).collect::<Vec<_>>().join(", ");

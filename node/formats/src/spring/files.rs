@@ -15,7 +15,7 @@ use crate::read;
 use crate::tree::Node;
 
 /// The file stem that all applications share.
-const SHARED_STEM: &str = "application";
+pub(super) const SHARED_STEM: &str = "application";
 /// The extensions of Spring files, lowest precedence first.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "properties"];
 /// The files that every application reads, in every profile.

@@ -43,6 +43,10 @@ impl<'k> ChangedProperties<'k> {
         }
     }
 
+    pub(super) fn into_names(self, is_file: bool) -> BTreeSet<String> {
+        if is_file { self.as_file } else { self.as_property }
+    }
+
     /// Returns `true` if the Spring clients of `namespace` see a changed property, although that namespace overrides
     /// the key with `value`.
     pub fn affects(&self, namespace: &NamespacePath, value: &ConfigValue) -> bool {

@@ -1,5 +1,7 @@
 //! Lists the settings of a Spring file with their positions, so that a schema can check each of them.
 
+use std::collections::BTreeMap;
+
 use confman_core::json::pointer_token;
 
 use super::files::{parse_documents, split_extension};
@@ -32,6 +34,23 @@ pub fn visit_file_settings(key: &str, bytes: &[u8], visit: &mut dyn FnMut(&Setti
             visit_node(&name, &pointer_token(&name), member, visit);
         }
     }
+}
+
+/// Returns the two lines on which one document of the file `key` has the same top-level name.
+pub fn find_repeated_property(key: &str, bytes: &[u8]) -> Option<(usize, usize)> {
+    let (_, extension) = split_extension(key)?;
+    parse_documents(bytes, extension)
+        .ok()?
+        .into_iter()
+        .find_map(|document| {
+            let Value::Map(members) = document.value else {
+                return None;
+            };
+            let mut lines = BTreeMap::new();
+            members
+                .into_iter()
+                .find_map(|(name, member)| Some((lines.insert(name, member.line)?, member.line)))
+        })
 }
 
 fn visit_node(name: &str, pointer: &str, node: Node, visit: &mut dyn FnMut(&Setting<'_>)) {

@@ -171,7 +171,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             return Err(Problem::new(ProblemType::InvalidParameter, detail).field("dryRun"));
         }
         check_may_read_schema(app, ctx, &path, &settings)?;
-        return subresource::dry_run_schema(app, &path, &settings).await;
+        return subresource::dry_run_schema(app, &path, &settings, disarmed).await;
     }
     let result = propose_put_namespace(app, incoming, &path, settings, expected).await?;
     respond_to_write(app, ctx, &path, result, StatusCode::OK, disarmed).await

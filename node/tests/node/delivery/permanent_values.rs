@@ -112,7 +112,7 @@ async fn carried_failure_is_shown_and_warned_of() {
     assert_eq!(diff(&carrying), json!([["", "a=1\nb=1\n", "a=bad\nb=2\n"]]));
     assert_warns(&carrying, "FailedBefore", "rollout retry");
     let fix = plan(&tree, changes(json!({"file": "a=2\nb=1\n"}))).await;
-    assert!(warnings(&fix).is_empty(), "{fix}");
+    assert_warns(&fix, "FailedBefore", "may be the fix");
     let written = tree.write(&tree.parent, "file", json!("a=bad\nb=3\n")).await;
     assert_warns(&written.json(), "FailedBefore", "failed change");
 }

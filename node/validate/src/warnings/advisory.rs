@@ -233,7 +233,7 @@ pub fn may_warn_about_write<V: Snapshot>(
     }
     let descendants = inheriting_descendants(state, namespace)?;
     if iter_ancestry(state.namespaces(), namespace).any(has_failed_change)
-        || standby::may_disarm(state, namespace, key)?
+        || standby::may_disarm(state, namespace, key, value)?
         || descendants.iter().any(|descendant| has_failed_change(descendant))
     {
         return Ok(true);

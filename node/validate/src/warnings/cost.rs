@@ -16,6 +16,7 @@ use super::advisory::invalid_reference_warning;
 use super::lists::written_list;
 use super::rendering::can_render_value;
 use super::spellings::added_members;
+use super::standby::may_disarm;
 use super::syntax::invalid_syntax_warning;
 use super::{ComparedValue, WrittenValue, type_change_warning};
 
@@ -69,7 +70,8 @@ impl Validator {
                 .is_some_and(|active| !active.schema_set.checks_content())
             && self.cached_secret_schemas(view.namespaces(), namespace).is_some()
             && view.namespaces_below(namespace)?.is_empty()
-            && view.standby_ids(namespace)?.is_empty()
+            && !request.is_standby()
+            && !may_disarm(view, namespace, change.key, change.value)?
             && view
                 .namespaces()
                 .get(namespace)

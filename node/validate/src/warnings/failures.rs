@@ -10,6 +10,7 @@ use confman_core::warning::Warning;
 
 use crate::MayRead;
 use crate::baseline::Baseline;
+use crate::remains::{Remains, at_places};
 
 pub(super) fn request_warnings<V: Snapshot>(
     baseline: &mut Baseline<'_, V>,
@@ -32,7 +33,7 @@ pub(super) fn request_warnings<V: Snapshot>(
     Ok(warnings)
 }
 
-/// Warns about each failed change that `value` carries. It `is_stored` if it is that of an earlier version.
+/// Warns about each failed change that `value` keeps or edits. It `is_stored` if it is that of an earlier version.
 pub(super) fn failure_warnings<V: Snapshot>(
     baseline: &mut Baseline<'_, V>,
     key: &ConfigKey,
@@ -40,32 +41,46 @@ pub(super) fn failure_warnings<V: Snapshot>(
     is_stored: bool,
     may_read: MayRead<'_>,
 ) -> Result<Vec<Warning>, V::Error> {
-    const REPEATS: &str = "this repeats all or part of a failed change";
     let mut messages = Vec::new();
     for stack in baseline.stacks(key)? {
         let is_own = stack.namespace() == Some(baseline.namespace);
         if (value.is_none() && !is_own) || !stack.changes().any(|unsettled| unsettled.change.has_failed()) {
             continue;
         }
-        let problem = if baseline.has_secrets(key, &stack)? {
-            "secrets are not compared, so check that this does not repeat a failed change"
-        } else {
-            REPEATS
-        };
-        for carried in baseline.carried_changes(key, &stack, value)? {
-            if carried.change.has_failed() {
-                messages.push(format!("{problem}: {}", baseline.describe(carried, may_read)));
-            }
+        let is_secret = baseline.has_secrets(key, &stack)?;
+        let carried = baseline.carried_changes(key, &stack, value)?;
+        for (layer, failed) in stack.unsettled.iter().rev().filter(|(_, it)| it.change.has_failed()) {
+            let problem = if is_secret {
+                Some("secrets are not compared, so check that this does not repeat a failed change".to_owned())
+            } else {
+                let (_, mut remains) = baseline.compare_with_layer(key, &stack, layer, value)?;
+                remains.is_kept |= carried.iter().any(|it| it.change.index == failed.change.index);
+                describe_remains(&remains)
+            };
+            messages.extend(problem.map(|problem| format!("{problem}: {}", baseline.describe(failed, may_read))));
         }
     }
-    for (owner, failure) in baseline.past_failures(key, value, is_stored)? {
+    for (owner, failure, remains) in baseline.past_failures(key, value, is_stored)? {
         let may_name = |path: &NamespacePath| path == baseline.namespace || may_read(path);
-        messages.push(format!("{REPEATS}: {}", describe_failure(&owner, &failure, &may_name)));
+        if let Some(problem) = describe_remains(&remains) {
+            messages.push(format!("{problem}: {}", describe_failure(&owner, &failure, &may_name)));
+        }
     }
     Ok(messages
         .into_iter()
         .map(|message| Warning::new(Warning::FAILED_BEFORE, key, message))
         .collect())
+}
+
+fn describe_remains(remains: &Remains) -> Option<String> {
+    if remains.is_kept {
+        return Some(format!(
+            "this repeats all or part of a failed change{}",
+            at_places(&remains.kept)
+        ));
+    }
+    let places = at_places(&remains.edited);
+    (!remains.edited.is_empty()).then(|| format!("this edits what a failed change set{places}, and may be the fix"))
 }
 
 fn describe_failure(owner: &NamespacePath, failure: &VersionFailure, may_name: MayRead<'_>) -> String {

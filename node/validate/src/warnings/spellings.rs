@@ -33,12 +33,12 @@ pub(super) fn setting_name(text: &str) -> SettingName {
     SettingName::parse(Naming::Spring, &text.replace(':', "."))
 }
 
-/// Returns `key` in lower case, without the separators inside it. One between digits stays, since `1.10` is not `11.0`.
+/// Returns `key` in lower case, without the punctuation inside it. A mark between digits stays, since `1.10` is not `11.0`.
 fn without_separators(key: &ConfigKey) -> String {
     let mut joined = String::new();
     let mut follows_separator = false;
     for letter in key.as_str().chars() {
-        let is_separator = !joined.is_empty() && (".:_-[]".contains(letter) || FOLDER_SEPARATOR.contains(letter));
+        let is_separator = !joined.is_empty() && is_punctuation(letter);
         if follows_separator && letter.is_ascii_digit() && joined.ends_with(|last: char| last.is_ascii_digit()) {
             joined.push('.');
         }
@@ -48,6 +48,12 @@ fn without_separators(key: &ConfigKey) -> String {
         follows_separator = is_separator;
     }
     joined
+}
+
+/// Covers ASCII, Latin-1, and the general, CJK and full-width marks, but no accent or emoji.
+fn is_punctuation(letter: char) -> bool {
+    !letter.is_alphanumeric()
+        && matches!(letter, ' '..='\u{bf}' | '\u{2010}'..='\u{205e}' | '\u{2212}' | '\u{3001}'..='\u{301f}' | '\u{ff01}'..='\u{ff65}')
 }
 
 fn is_folder_entry(key: &ConfigKey) -> bool {

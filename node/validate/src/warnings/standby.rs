@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use confman_core::effect::{inheriting_descendants, spring_may_merge};
+use confman_core::effect::{Edit, inheriting_descendants, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings};
 use confman_core::proposal::PublishDeploy;
@@ -14,8 +14,9 @@ use confman_core::unsettled::History;
 use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
 
-use super::super::{Gate, MayRead};
-use super::spellings::setting_name;
+use super::super::namespaces::lineage_with_schema;
+use super::super::{Gate, MayRead, ValidationError, Validator};
+use super::switch::Switch;
 
 /// The written keys; `None` deletes one.
 type Values<'a> = BTreeMap<&'a ConfigKey, Option<&'a ConfigValue>>;
@@ -41,23 +42,35 @@ pub(super) fn request_warnings<V: Snapshot>(
     }
     // Approving a standby change publishes nothing.
     if request.is_standby() {
-        return Ok(Vec::new());
+        return existing_override_warnings(gate, request, may_read);
     }
-    let values: Values<'_> = request
+    let mut values: Values<'_> = request
         .effective_changes()
         .map(|change| (change.key, change.value))
         .collect();
     let mut warnings = overridden_activations(view, path, &values)?;
     if request.terms.expires_after.is_none() {
         warnings.extend(value_warnings(gate, path, &values, may_read)?);
+    } else {
+        // A temporary file or object does not show by its name that it covers a switch.
+        values.retain(|key, value| value.is_some_and(|value| spring_may_merge(key, value)));
+        warnings.extend(new_override_warnings(gate, path, &values, may_read)?);
     }
     Ok(warnings)
 }
 
 /// Returns false only if [`value_warnings`] has none for `key`. Reads no row unless an ancestor has a standby change.
-pub(super) fn may_disarm<V: Snapshot>(view: &V, path: &NamespacePath, key: &ConfigKey) -> Result<bool, V::Error> {
+pub(super) fn may_disarm<V: Snapshot>(
+    view: &V,
+    path: &NamespacePath,
+    key: &ConfigKey,
+    value: Option<&ConfigValue>,
+) -> Result<bool, V::Error> {
+    let has_settings = value.is_some_and(|value| spring_may_merge(key, value));
     for owner in iter_ancestry(view.namespaces(), path) {
-        if !view.standby_ids(&owner.path)?.is_empty() && (owner.path == *path || view.live_head(path, key)?.is_none()) {
+        if !view.standby_ids(&owner.path)?.is_empty()
+            && (has_settings || owner.path == *path || view.live_head(path, key)?.is_none())
+        {
             return Ok(true);
         }
     }
@@ -82,13 +95,7 @@ pub(super) fn value_warnings<V: Snapshot>(
         let key = find_replaced_base(gate, &standby, values)?;
         warnings.extend(key.map(|key| warning(key, &standby, SUBMIT_AGAIN, &|_| true)));
     }
-    for ancestor in inheritance_layers(view.namespaces(), path).iter().skip(1) {
-        for standby in list_usable(view, ancestor)? {
-            let key = find_new_override(view, path, &standby, values)?;
-            let consequence = format!("will no longer set this in {path}; submit one there too");
-            warnings.extend(key.map(|key| warning(key, &standby, &consequence, may_read)));
-        }
-    }
+    warnings.extend(new_override_warnings(gate, path, values, may_read)?);
     for descendant in inheriting_descendants(view, path)? {
         for standby in list_usable(view, &descendant.path)? {
             let key = find_replaced_inheritance(view, path, &standby, values)?;
@@ -164,6 +171,70 @@ pub fn standby_warnings_for_settings<V: Snapshot>(
     Ok(warnings)
 }
 
+impl Validator {
+    /// Warns about the standby changes whose values a new schema in the `settings` of `path` forbids.
+    pub fn standby_warnings_for_schema<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        settings: &NamespaceSettings,
+        may_read: MayRead<'_>,
+    ) -> Result<Vec<Warning>, V::Error> {
+        let (Some(own), Some(schema), Ok(field)) = (
+            view.namespace(path)?,
+            &settings.governance.schema,
+            ConfigKey::parse("schema"),
+        ) else {
+            return Ok(Vec::new());
+        };
+        let mut warnings = Vec::new();
+        if own.settings.governance.schema.as_ref() == Some(schema) {
+            return Ok(warnings);
+        }
+        let Ok(bound) = lineage_with_schema(view, path, Some(schema), self.host.cluster_version()) else {
+            return Ok(warnings);
+        };
+        let consequence = "cannot be activated under this schema; allow its values, or submit it with others";
+        for owner in related_namespaces(view, path)? {
+            for standby in list_usable(view, &owner)? {
+                let mut after = lineage(view.namespaces(), &owner);
+                after.retain(|namespace| namespace.path.is_below(path));
+                after.extend(bound.iter().cloned());
+                match self.violations_under(view, &after, &edit_reaching(view, &standby, path)?) {
+                    Ok(violations) if !violations.is_empty() => {
+                        warnings.push(warning(&field, &standby, consequence, may_read))
+                    }
+                    Err(ValidationError::State(error)) => return Err(error),
+                    // The write itself reports a schema that does not compile.
+                    Ok(_) | Err(_) => {}
+                }
+            }
+        }
+        warnings.truncate(Warning::MAX_LISTED);
+        Ok(warnings)
+    }
+}
+
+/// Returns the edit of `standby`. If that is an ancestor's, it has only the values that `path` would inherit.
+fn edit_reaching<'s, V: Snapshot>(
+    view: &V,
+    standby: &'s PublishRequest,
+    path: &NamespacePath,
+) -> Result<Edit<'s>, V::Error> {
+    if !path.is_below(&standby.namespace) {
+        return Ok(standby.to_value_edit());
+    }
+    let mut values = Vec::new();
+    for change in standby.changes() {
+        if view.live_head(path, change.key)?.is_none()
+            && !is_overridden_between(view, path, &standby.namespace, change.key)?
+        {
+            values.push((change.key, change.value));
+        }
+    }
+    Ok(Edit::Values(values))
+}
+
 fn overridden_activations<V: Snapshot>(
     view: &V,
     path: &NamespacePath,
@@ -207,22 +278,80 @@ fn find_replaced_base<'s, V: Snapshot>(
     Ok(None)
 }
 
-/// Finds a new key of `path` that overrides a key of an ancestor's `standby`, in any spelling.
+/// Lists `path`, the namespaces that it inherits from, and those that inherit from it.
+fn related_namespaces<V: Snapshot>(view: &V, path: &NamespacePath) -> Result<Vec<NamespacePath>, V::Error> {
+    let mut related = inheritance_layers(view.namespaces(), path);
+    related.extend(
+        inheriting_descendants(view, path)?
+            .iter()
+            .map(|below| below.path.clone()),
+    );
+    Ok(related)
+}
+
+/// Warns about the keys of other names that already override a setting of `standby`.
+fn existing_override_warnings<V: Snapshot>(
+    gate: &Gate<'_, V>,
+    standby: &PublishRequest,
+    may_read: MayRead<'_>,
+) -> Result<Vec<Warning>, V::Error> {
+    let switch = Switch::load(gate, standby)?;
+    let mut warnings = Vec::new();
+    for path in related_namespaces(gate.view, &standby.namespace)? {
+        // Even an unnamed match would tell what a file has.
+        if path != standby.namespace && !may_read(&path) {
+            continue;
+        }
+        for (key, other) in switch.overrides_in(gate, &path)? {
+            let message = format!(
+                "{other} in {path} overrides this setting, so an activation may not reach the clients that read it; \
+                 remove the setting there, or switch it there too"
+            );
+            warnings.push(Warning::new(Warning::DISARMS_STANDBY, key, message));
+        }
+    }
+    Ok(warnings)
+}
+
+/// Warns about each standby change with a setting that `values` start to override.
+fn new_override_warnings<V: Snapshot>(
+    gate: &Gate<'_, V>,
+    path: &NamespacePath,
+    values: &Values<'_>,
+    may_read: MayRead<'_>,
+) -> Result<Vec<Warning>, V::Error> {
+    let mut warnings = Vec::new();
+    for owner in related_namespaces(gate.view, path)? {
+        for standby in list_usable(gate.view, &owner)? {
+            let Some(key) = find_new_override(gate, path, &standby, values)? else {
+                continue;
+            };
+            let consequence = if path.is_below(&owner) {
+                format!("will no longer set this in {path}; submit one there too")
+            } else {
+                "has a setting that this overrides for Spring; leave the setting out, or switch it here too".to_owned()
+            };
+            warnings.push(warning(key, &standby, &consequence, &|named| {
+                named == path || may_read(named)
+            }));
+        }
+    }
+    Ok(warnings)
+}
+
 fn find_new_override<'a, V: Snapshot>(
-    view: &V,
+    gate: &Gate<'_, V>,
     path: &NamespacePath,
     standby: &PublishRequest,
     values: &Values<'a>,
 ) -> Result<Option<&'a ConfigKey>, V::Error> {
-    let normalize = |key: &ConfigKey| setting_name(key.as_str()).as_str().to_owned();
-    let listed: BTreeMap<_, _> = standby.keys().map(|key| (normalize(key), key)).collect();
-    for (&key, value) in values {
-        if let Some(inherited) = listed.get(&normalize(key))
-            && value.is_some()
-            && view.live_head(path, key)?.is_none()
-            && !is_overridden_between(view, path, &standby.namespace, inherited)?
-        {
-            return Ok(Some(key));
+    let switch = Switch::load(gate, standby)?;
+    for (&key, &value) in values {
+        let Some(value) = value else { continue };
+        for overridden in switch.newly_overridden(gate, path, key, value)? {
+            if !is_overridden_between(gate.view, path, &standby.namespace, overridden)? {
+                return Ok(Some(key));
+            }
         }
     }
     Ok(None)

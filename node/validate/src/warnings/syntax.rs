@@ -3,6 +3,7 @@
 use confman_core::value::ValueType;
 use confman_core::warning::Warning;
 use confman_formats::content::{ContentType, find_unportable};
+use confman_formats::spring::find_repeated_property;
 use confman_formats::{check_file, decode};
 use confman_schema::SchemaSet;
 
@@ -31,13 +32,39 @@ pub(super) fn invalid_syntax_warning(
     let schemas = schemas.filter(|_| checks_portability);
     let Problem { summary, detail } =
         check_by_extension(put.key.as_str(), put.value.canonical_bytes(), checks_portability)
-            .or_else(|| check_by_schema(put, schemas?))?;
+            .or_else(|| check_by_schema(put, schemas?))
+            .or_else(|| checks_portability.then_some(put).and_then(check_merge_remains))?;
     let message = if is_secret {
         summary
     } else {
         format!("{summary}: {detail}")
     };
     Some(Warning::new(Warning::INVALID_SYNTAX, put.key, message))
+}
+
+/// Finds what a merge can leave in a text that still parses, or that has no parser.
+fn check_merge_remains(put: &WrittenValue<'_>) -> Option<Problem> {
+    let (name, bytes) = (put.key.as_str(), put.value.canonical_bytes());
+    if let Some(line) = find_conflict(bytes) {
+        return Some(Problem {
+            summary: "the value has merge conflict markers".to_owned(),
+            detail: format!("line {line}: resolve the conflict, and remove its markers"),
+        });
+    }
+    name.rsplit_once('.')
+        .filter(|(_, extension)| extension.eq_ignore_ascii_case("properties"))?;
+    let (first, second) = large_work::run(bytes.len(), || find_repeated_property(name, bytes))?;
+    Some(Problem {
+        summary: "the value has a key twice".to_owned(),
+        detail: format!("line {second} overrides line {first}; remove one of them"),
+    })
+}
+
+/// Returns the first line that opens or closes a conflict. A line of `=` alone may underline a heading.
+fn find_conflict(bytes: &[u8]) -> Option<usize> {
+    let mut lines = bytes.split(|byte| *byte == b'\n');
+    let position = lines.position(|line| line.starts_with(b"<<<<<<< ") || line.starts_with(b">>>>>>> "))?;
+    Some(position + 1)
 }
 
 fn check_by_schema(put: &WrittenValue<'_>, schemas: &SchemaSet) -> Option<Problem> {

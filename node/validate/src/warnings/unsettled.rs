@@ -1,12 +1,15 @@
 //! Advisory warnings about what a change does to the temporary values of its keys, and to those in a rollout.
 
-use confman_core::effect::{Effect, ViewEffect};
+use std::collections::BTreeSet;
+
+use confman_core::effect::{Effect, KeyEffect, ViewEffect};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{Cause, Stack};
 use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
 
+use super::super::MayRead;
 use super::super::baseline::Baseline;
 
 pub(super) fn request_warnings<V: Snapshot>(
@@ -28,6 +31,38 @@ pub(super) fn request_warnings<V: Snapshot>(
         warnings.extend(was_temporary_warning(baseline.gate.view, request, change)?);
     }
     Ok(warnings)
+}
+
+/// Warns about the temporary overrides behind which descendants cannot test a staged `request`. A descendant with its own
+/// rollout tests it later.
+pub(super) fn hidden_change_warnings(request: &PublishRequest, effect: &Effect, may_read: MayRead<'_>) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    if request.terms.standby.is_some() {
+        return warnings;
+    }
+    let mut seen = BTreeSet::new();
+    for view in effect.descendants() {
+        let mut below = view.layers().filter(|layer| layer.path.is_below(&request.namespace));
+        if !has_rollout(view) || below.any(|layer| layer.active_rollout().is_some()) {
+            continue;
+        }
+        for (key, hiding) in view.unshielded() {
+            let is_changed = view.key(key).is_some_and(KeyEffect::changes_value);
+            if !is_changed || !hiding.change.is_temporary() || !seen.insert((key, hiding.change.index)) {
+                continue;
+            }
+            let cause = if may_read(&hiding.change.namespace) {
+                hiding.to_string()
+            } else {
+                "it is in a namespace below; wait for its end".to_owned()
+            };
+            let message = format!(
+                "the readers of a temporary override test this in no stage, and all get it when that ends: {cause}"
+            );
+            warnings.push(Warning::new(Warning::HIDDEN_BY_OVERRIDE, key, message));
+        }
+    }
+    warnings
 }
 
 /// Returns whether a rollout can withhold a change from `view`. An ancestor's rollout can do so only if it covers HTTP

@@ -143,8 +143,9 @@ pub(super) async fn dry_run_schema(
     app: &App,
     path: &NamespacePath,
     settings: &NamespaceSettings,
+    mut warnings: Vec<Warning>,
 ) -> Result<Response<Body>, Problem> {
-    let warnings = binding_warnings(app, path, settings).await?;
+    warnings.extend(binding_warnings(app, path, settings).await?);
     let (validator, path) = (app.validator().clone(), path.clone());
     let schema = settings.governance.schema.clone();
     let impact = run_blocking(move || validator.schema_impact(&path, schema.as_ref())).await?;

@@ -47,7 +47,7 @@ pub(in crate::http::routes) async fn binding_warnings(
         .await
 }
 
-/// The standby changes that `settings` would return to review. Call it before the write.
+/// The standby changes that `settings` would return to review, or forbid. Call it before the write.
 pub(super) async fn disarmed_standby_changes(
     app: &App,
     caller: &AuthenticatedCaller,
@@ -55,9 +55,12 @@ pub(super) async fn disarmed_standby_changes(
     settings: &NamespaceSettings,
 ) -> Result<Vec<Warning>, Problem> {
     let (caller, path, settings) = (caller.clone(), path.clone(), Box::new(settings.clone()));
+    let validator = app.validator().clone();
     app.read_blocking(move |view| {
         let may_read = |other: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, other);
-        standby_warnings_for_settings(view, &path, &settings, &may_read)
+        let mut warnings = standby_warnings_for_settings(view, &path, &settings, &may_read)?;
+        warnings.extend(validator.standby_warnings_for_schema(view, &path, &settings, &may_read)?);
+        Ok(warnings)
     })
     .await
 }

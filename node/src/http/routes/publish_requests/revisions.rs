@@ -7,7 +7,7 @@ use confman_api::diff::DiffView;
 use confman_api::problem::Problem;
 use confman_api::publish_request::StepView;
 use confman_api::revision::{KeyDiffView, RevisionDiffView, RevisionView, RevisionsView};
-use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::ids::{ConfigKey, RequestId};
 use confman_core::publish_request::{PublishRequest, RequestedChange, StepKind};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
@@ -110,7 +110,7 @@ fn diff_revisions(
     }
     let mut keys = Vec::new();
     for (key, (old, new)) in pairs {
-        let diff = diff_key(gate, &later.namespace, key, old.as_ref(), new.as_ref())?;
+        let diff = diff_key(gate, [earlier, later], key, old.as_ref(), new.as_ref())?;
         if !diff.entries.is_empty() {
             keys.push(KeyDiffView { key: key.clone(), diff });
         }
@@ -122,19 +122,23 @@ fn diff_revisions(
 /// that the new revision takes back what was published in between. If that fails, the whole new change is shown.
 fn diff_key(
     gate: &Gate<'_, '_>,
-    namespace: &NamespacePath,
+    [earlier, later]: [&PublishRequest; 2],
     key: &ConfigKey,
     old: Option<&RequestedChange<'_>>,
     new: Option<&RequestedChange<'_>>,
 ) -> Result<DiffView, ReadError> {
     let mut history = History::new(gate.view);
     let base = |change: Option<&RequestedChange<'_>>| change.map_or(0, |change| change.base_version);
-    let old_layer = history.permanent_at(namespace, key, base(old.or(new)))?;
-    let new_layer = history.permanent_at(namespace, key, base(new.or(old)))?;
+    let namespace = &later.namespace;
+    // What has failed since the earlier revision was submitted was not in its diff.
+    let submitted = earlier.steps.first().map(|step| step.position.index);
+    let old_layer = history.last_good_as_of(namespace, key, base(old.or(new)), submitted)?;
+    let new_layer = history.last_good_as_of(namespace, key, base(new.or(old)), later.published_index())?;
+    let replaced = gate.view.version(namespace, key, base(new.or(old)))?;
     let old_base = gate.view.version(namespace, key, old_layer.number)?;
     let new_base = gate.view.version(namespace, key, new_layer.number)?;
     let is_secret = gate.is_secret_key(namespace, key)
-        || gate.has_secrets(old_base.iter().chain(&new_base))
+        || gate.has_secrets(old_base.iter().chain(&new_base).chain(&replaced))
         || old.into_iter().chain(new).any(RequestedChange::is_masked);
     let (old_base, new_base) = (old_base.and_then(|it| it.value), new_base.and_then(|it| it.value));
     let before = match old {

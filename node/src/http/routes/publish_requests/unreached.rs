@@ -1,26 +1,24 @@
-//! Finds the descendants that an activation would not reach, because they override its keys or do not inherit them.
+//! Finds the namespaces that an activation would not reach, because they override its settings or do not inherit them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use confman_api::delivery::UnreachedView;
 use confman_core::access::Action;
 use confman_core::effective::{EffectiveKey, OwnKey, resolve_key};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::PublishRequest;
-use confman_core::setting_name::{Naming, SettingName};
-use confman_core::snapshot::Snapshot;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
+use confman_validate::Switch;
 
 use crate::auth::access::{inheritance_layers, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
+use crate::validate::Gate;
 
 const MAX_NAMESPACES: usize = 100;
-/// Limits the keys with the same initial that are compared in each descendant.
-const MAX_COMPARED_KEYS: usize = 10_000;
 
 pub(super) fn find(
-    view: &SnapshotView<'_>,
+    gate: &Gate<'_, '_>,
     caller: &AuthenticatedCaller,
     request: &PublishRequest,
 ) -> Result<Vec<UnreachedView>, ReadError> {
@@ -28,13 +26,13 @@ pub(super) fn find(
     if request.terms.standby.is_none() || (request.state.is_final() && !request.awaits_expiry()) {
         return Ok(found);
     }
+    let view = gate.view;
+    let switch = Switch::load(gate, request)?;
     let mut respelled = BTreeMap::new();
-    for descendant in view.namespaces_below(&request.namespace)? {
+    let own = view.namespace(&request.namespace)?;
+    for descendant in own.into_iter().chain(view.namespaces_below(&request.namespace)?) {
         // Ancestors come first, so every layer of a descendant is known by its turn.
-        respelled.insert(
-            descendant.path.clone(),
-            find_respelled_keys(view, &descendant.path, request)?,
-        );
+        respelled.insert(descendant.path.clone(), switch.overrides_in(gate, &descendant.path)?);
         if !is_allowed(view.namespaces(), caller, Action::ReadPublished, &descendant.path) {
             continue;
         }
@@ -44,7 +42,7 @@ pub(super) fn find(
         for key in request.keys() {
             let provider = providing_layer(view, &layers, key)?;
             let mut below = layers.iter().filter_map(|layer| respelled.get(layer));
-            let is_respelled = below.any(|overridden| overridden.contains(key));
+            let is_respelled = below.any(|overridden| overridden.contains_key(key));
             if source.is_none() || is_respelled || provider.is_some_and(|provider| Some(provider) < source) {
                 keys.push(key.clone());
             }
@@ -55,35 +53,6 @@ pub(super) fn find(
         }
         if found.len() == MAX_NAMESPACES {
             break;
-        }
-    }
-    Ok(found)
-}
-
-/// Finds the keys of `request` that `path` overrides for Spring in another spelling, such as `pay.on` for `pay/on`.
-fn find_respelled_keys(
-    view: &SnapshotView<'_>,
-    path: &NamespacePath,
-    request: &PublishRequest,
-) -> Result<BTreeSet<ConfigKey>, ReadError> {
-    let normalize = |key: &ConfigKey| SettingName::parse(Naming::Spring, key.as_str()).as_str().to_owned();
-    let listed: BTreeMap<_, _> = request.keys().map(|key| (normalize(key), key)).collect();
-    let mut initials = BTreeSet::<char>::new();
-    for initial in request.keys().filter_map(|key| key.as_str().chars().next()) {
-        initials.extend([initial.to_ascii_lowercase(), initial.to_ascii_uppercase()]);
-    }
-    let mut found = BTreeSet::new();
-    for initial in initials {
-        for own in Snapshot::live_keys(view, path, &String::from(initial), MAX_COMPARED_KEYS)? {
-            // A final key wins over every spelling.
-            if let Some(&key) = listed.get(&normalize(&own))
-                && *key != own
-                && view
-                    .described_entry(&request.namespace, key)?
-                    .is_none_or(|entry| !entry.meta.is_final)
-            {
-                found.insert(key.clone());
-            }
         }
     }
     Ok(found)
