@@ -1,4 +1,4 @@
-//! Records in each key's entry which of its versions have failed, until their values are delivered after all.
+//! Records in each key's entry which of its versions have failed, and what has been delivered since.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +15,8 @@ pub(super) struct FailureRecords<'v, V> {
     view: &'v V,
     history: History<'v, V>,
     time: Timestamp,
+    /// Log index of the command, from cluster version 7.
+    index: Option<u64>,
     updated: BTreeMap<(NamespacePath, ConfigKey), ConfigEntry>,
 }
 
@@ -24,6 +26,7 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
             view: context.view,
             history: History::new(context.view),
             time: context.time,
+            index: context.has(Feature::Places).then_some(context.position.index),
             updated: BTreeMap::new(),
         }
     }
@@ -49,13 +52,16 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
                 request_id: version.request_id,
                 rollout: owner.clone(),
                 at: self.time,
+                index: self.index,
+                replaced_by: None,
+                are_edits_delivered: false,
             });
             self.updated.insert((namespace.clone(), key.clone()), entry);
         }
         Ok(())
     }
 
-    /// Forgets the failures in the rollout of `owner` whose values it has now delivered with `batch`, oldest change first.
+    /// Updates the failures in the rollout of `owner`, which has now delivered `batch`, oldest change first.
     /// A temporary value proves nothing: an activation is not tested, and its end leaves the failed version on top again.
     pub(super) fn clear(&mut self, owner: &NamespacePath, batch: &[HeldChange]) -> Result<(), V::Error> {
         let mut last_writers = BTreeMap::new();
@@ -67,13 +73,17 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
             for failure in outcomes.failures().iter().filter(|failure| failure.rollout == *owner) {
                 if let Some(delivered) = self.history.written_version(change, key)?
                     && delivered.number >= failure.version
-                    && self
-                        .history
-                        .repeats_failure(namespace, key, failure, delivered.value.as_ref())?
                     && let Some(mut entry) = self.load(namespace, key)?
                 {
-                    entry.outcomes.forget_failure(failure.version);
-                    self.updated.insert((namespace.clone(), key.clone()), entry);
+                    let wrote_it = |it: &HeldChange| {
+                        it.namespace == *namespace && it.bases.get(key).is_some_and(|base| base + 1 == failure.version)
+                    };
+                    let is_retried = delivered.number == failure.version || batch.iter().any(wrote_it);
+                    let known = entry.outcomes.clone();
+                    note_delivery(self.view, &mut entry, failure, &delivered, is_retried)?;
+                    if entry.outcomes != known {
+                        self.updated.insert((namespace.clone(), key.clone()), entry);
+                    }
                 }
             }
         }
@@ -90,6 +100,26 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
             None => self.view.entry(namespace, key),
         }
     }
+}
+
+/// Only a retry clears a failure. A later version with the same edits may have added what they lacked, so its delivery
+/// says nothing about the failed version alone. Before cluster version 7, it cleared the failure too.
+fn note_delivery<V: StateView>(
+    view: &V,
+    entry: &mut ConfigEntry,
+    failure: &VersionFailure,
+    delivered: &Version,
+    is_retried: bool,
+) -> Result<(), V::Error> {
+    let is_legacy = !view.has(Feature::Places)?;
+    let repeats =
+        History::new(view).repeats_failure(&entry.namespace, &entry.key, failure, delivered.value.as_ref())?;
+    if repeats && (is_retried || is_legacy) {
+        entry.outcomes.forget_failure(failure.version);
+    } else if !is_legacy {
+        entry.outcomes.add_replacement(failure.version, delivered, repeats);
+    }
+    Ok(())
 }
 
 /// Adds the failure of `undone` to the `rows` of its automatic undo, if it had passed untested. No ledger has such a
@@ -120,8 +150,7 @@ pub(super) fn record_if_untested<V: StateView>(
     Ok(())
 }
 
-/// Forgets the failures that `published` repeats, if their rollout has been removed. Publishing then delivers a value,
-/// unless it is temporary.
+/// Updates the failures whose rollout has been removed. Publishing then delivers a value, unless it is temporary.
 pub(super) fn clear_without_rollout<V: StateView>(
     view: &V,
     entry: &mut ConfigEntry,
@@ -130,17 +159,12 @@ pub(super) fn clear_without_rollout<V: StateView>(
     if published.expiry.is_some() {
         return Ok(());
     }
-    let mut delivered = Vec::new();
-    for failure in entry.outcomes.failures() {
+    let known = entry.outcomes.clone();
+    for failure in known.failures() {
         let owner = view.namespace(&failure.rollout)?;
-        if owner.is_none_or(|owner| owner.rollout_or_watch().is_none())
-            && History::new(view).repeats_failure(&entry.namespace, &entry.key, failure, published.value.as_ref())?
-        {
-            delivered.push(failure.version);
+        if owner.is_none_or(|owner| owner.rollout_or_watch().is_none()) {
+            note_delivery(view, entry, failure, published, false)?;
         }
-    }
-    for version in delivered {
-        entry.outcomes.forget_failure(version);
     }
     Ok(())
 }

@@ -113,15 +113,16 @@ impl Effect {
         keys.filter(move |key| key.changes_origin() || is_flipped(key))
     }
 
-    /// The stored versions on either side of [`Self::replacements`].
-    pub(super) fn stored_values(&self) -> impl Iterator<Item = (&ConfigKey, &Origin)> {
+    /// The stored versions on either side of [`Self::replacements`]. Before cluster version 7, which asks for
+    /// `every_layer`, the published version of a key hid those beneath it.
+    pub(super) fn stored_values(&self, every_layer: bool) -> impl Iterator<Item = (&ConfigKey, &Origin)> {
         let mut seen = BTreeSet::new();
         let sides = self
             .replacements()
             .flat_map(|it| [(it.key(), it.before()), (it.key(), it.after())]);
         sides
             .filter_map(|(key, origin)| Some((key, origin.filter(|it| !it.is_new())?)))
-            .filter(move |(key, origin)| seen.insert((*key, &origin.namespace)))
+            .filter(move |(key, origin)| seen.insert((*key, &origin.namespace, every_layer.then_some(origin.version))))
     }
 
     /// Returns whether an approver rule could match a setting inside an old or new value. Only the leader can tell, by
@@ -133,7 +134,7 @@ impl Effect {
         if self.writes_structured_value {
             return Ok(true);
         }
-        for (key, origin) in self.stored_values() {
+        for (key, origin) in self.stored_values(Feature::Places.is_in(cluster_version)) {
             let value = view
                 .version(&origin.namespace, key, origin.version)?
                 .and_then(|it| it.value);

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::{Effect, EffectiveValue, KeyEffect};
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::state::StateView;
 use crate::verdict::ReadSet;
@@ -70,7 +71,7 @@ impl Effect {
             for pattern in self.rule_patterns() {
                 input.push_field(b'p', pattern, 0);
             }
-            for (key, origin) in self.stored_values() {
+            for (key, origin) in self.stored_values(view.has(Feature::Places)?) {
                 input.push_field(b'r', &origin.namespace.join(key), origin.version);
             }
         }

@@ -15,6 +15,7 @@ pub(super) struct Shields<'v, V> {
     /// The edited namespace.
     source: &'v NamespacePath,
     withheld: Withheld,
+    compares_with_last_good: bool,
     /// The overrides that shield their namespace, but have a temporary or failed value that readers will not keep.
     passing: BTreeSet<(NamespacePath, ConfigKey)>,
 }
@@ -29,6 +30,7 @@ impl<'v, V: StateView> Shields<'v, V> {
             history: History::new(view),
             source,
             withheld: Withheld::around(view, source)?,
+            compares_with_last_good: view.has(Feature::Places)?,
             passing: BTreeSet::new(),
         }))
     }
@@ -45,16 +47,23 @@ impl<'v, V: StateView> Shields<'v, V> {
             };
             let new = key.after().filter(|after| after.is_new()).map(|after| after.digest);
             key.differs_beneath = written.contains(&key.key) && stack.layers().any(|layer| layer.digest != new);
-            if stack.layers().next() == Some(stack.lasting()) {
-                continue;
+            let mut layers = vec![stack.lasting().clone()];
+            if self.compares_with_last_good {
+                // The lasting layer may be a queued edit that carries a failed one.
+                layers.push(
+                    self.history
+                        .last_good_at(self.source, &key.key, stack.lasting().number)?,
+                );
+                layers.dedup_by_key(|layer| layer.original);
             }
-            key.differs_beneath |= stack.lasting().digest != new;
-            let lasting = stack.lasting().origin(self.source);
-            let is_final = key.was_final();
-            effect.beneath.push(KeyEffect {
-                before: lasting.map(Arc::new).map(|origin| EffectiveValue { origin, is_final }),
-                ..key.clone()
-            });
+            for layer in layers.iter().filter(|layer| stack.layers().next() != Some(*layer)) {
+                key.differs_beneath |= layer.digest != new;
+                let (origin, is_final) = (layer.origin(self.source), key.was_final());
+                effect.beneath.push(KeyEffect {
+                    before: origin.map(Arc::new).map(|origin| EffectiveValue { origin, is_final }),
+                    ..key.clone()
+                });
+            }
         }
         Ok(())
     }

@@ -1,20 +1,46 @@
 //! Compares values with the failures that a key remembers, whether or not a ledger still lists them.
 
-use super::{Carried, History, Layer, ValueChange};
+use super::{Carried, History, Layer};
+use crate::cluster_version::Feature;
 use crate::entry::{Version, VersionFailure};
 use crate::ids::{ConfigKey, NamespacePath};
+use crate::places::{Edits, Fate, Outline};
 use crate::rollout::HeldChange;
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
 impl<V: StateView> History<'_, V> {
     /// Returns what the failed version changed, or `None` if that is secret or no longer stored.
-    pub fn failed_change(
+    pub fn failed_edits(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         failure: &VersionFailure,
-    ) -> Result<Option<ValueChange>, V::Error> {
+    ) -> Result<Option<Edits>, V::Error> {
+        let Some([before, after]) = self.failed_sides(namespace, key, failure)? else {
+            return Ok(None);
+        };
+        let edits = Edits::between(key, before.as_ref(), after.as_ref());
+        // What it only took back of earlier failures has not failed.
+        let outcomes = Self::new(self.view).outcomes(namespace, key)?;
+        let Some(first) =
+            std::iter::successors(outcomes.failure_of(failure.base), |it| outcomes.failure_of(it.base)).last()
+        else {
+            return Ok(Some(edits));
+        };
+        Ok(Some(match self.failed_sides(namespace, key, first)? {
+            Some([good, _]) => edits.beyond(&Outline::of(key, good.as_ref())),
+            None => edits,
+        }))
+    }
+
+    /// Loads the value that the failed version replaced, and its own.
+    pub(super) fn failed_sides(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        failure: &VersionFailure,
+    ) -> Result<Option<[Option<ConfigValue>; 2]>, V::Error> {
         let is_comparable = |version: &Version| !version.is_secret() && !version.is_erased();
         let Some(failed) = self
             .view
@@ -31,10 +57,10 @@ impl<V: StateView> History<'_, V> {
             Some(own) => Some(own),
             None => self.inherited_value(namespace, key)?,
         };
-        Ok(Some(ValueChange::between(before.as_ref(), failed.value.as_ref())))
+        Ok(Some([before, failed.value]))
     }
 
-    /// Returns whether `value` is the failed one, or has all the lines and members that the failed one changed.
+    /// Returns whether `value` is the failed one, or keeps all its edits while no other value has delivered them.
     pub fn repeats_failure(
         &self,
         namespace: &NamespacePath,
@@ -45,40 +71,117 @@ impl<V: StateView> History<'_, V> {
         if value.map(ConfigValue::digest) == failure.digest {
             return Ok(true);
         }
-        let change = self.failed_change(namespace, key, failure)?;
-        Ok(change.is_some_and(|change| change.carried_by(value) == Carried::All))
+        if !self.view.has(Feature::Places)? {
+            let change = self.failed_change(namespace, key, failure)?;
+            return Ok(change.is_some_and(|change| change.carried_by(value) == Carried::All));
+        }
+        if failure.are_edits_delivered {
+            return Ok(false);
+        }
+        let edits = self.failed_edits(namespace, key, failure)?;
+        Ok(edits.is_some_and(|edits| Carried::of(&edits, &Outline::of(key, value)) == Carried::All))
     }
 
-    /// Finds the failure of `layer` itself, or else an earlier one that it repeats.
+    /// Finds the failure of `layer` itself, or else an earlier one that it repeats or carries.
     pub fn failure_in(
         &mut self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         layer: &Layer,
     ) -> Result<Option<VersionFailure>, V::Error> {
+        self.failure_as_of(namespace, key, layer, None)
+    }
+
+    fn failure_as_of(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        layer: &Layer,
+        as_of: Option<u64>,
+    ) -> Result<Option<VersionFailure>, V::Error> {
         let outcomes = self.outcomes(namespace, key)?;
-        if outcomes.failures().is_empty() || layer.is_lost {
-            return Ok(outcomes.failure_of(layer.original).cloned());
+        let counts = |failure: &&VersionFailure| {
+            failure.version <= layer.original && as_of.is_none_or(|index| failure.index <= Some(index))
+        };
+        let own = outcomes.failure_of(layer.original).filter(counts);
+        if own.is_some() || layer.is_lost {
+            return Ok(own.cloned());
         }
-        let value = self.value(namespace, key, layer.number)?;
-        for failure in outcomes.failures().iter().rev() {
-            if failure.version <= layer.original && self.repeats_failure(namespace, key, failure, value.as_ref())? {
+        for failure in outcomes.all_failures().rev().filter(counts) {
+            let value = self.value(namespace, key, layer.number)?;
+            let has_it = if self.is_built_on(namespace, key, layer, failure)? {
+                self.keeps_part_of(namespace, key, failure, value.as_ref())?
+            } else {
+                outcomes.failures().contains(failure)
+                    && self.repeats_failure(namespace, key, failure, value.as_ref())?
+            };
+            if has_it {
                 return Ok(Some(failure.clone()));
             }
         }
         Ok(None)
     }
 
-    /// Returns the newest permanent layer among the versions up to `number` that has no [failure](Self::failure_in).
+    /// Returns whether the rollout delivered no version from the failed one up to `layer`.
+    fn is_built_on(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        layer: &Layer,
+        failure: &VersionFailure,
+    ) -> Result<bool, V::Error> {
+        if failure.index.is_some() {
+            return Ok(failure.replaced_by.is_none_or(|delivered| layer.original < delivered));
+        }
+        // For a failure from before cluster version 7, only the ledger can tell.
+        let withheld = self.withheld_around(namespace)?;
+        let stack = self.stack(namespace, key, &withheld)?;
+        Ok(stack.is_some_and(|stack| stack.unsettled.iter().any(|(it, _)| it.original == failure.version)))
+    }
+
+    /// What cannot be compared is kept, unless `value` is the one that the failed version replaced.
+    fn keeps_part_of(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        failure: &VersionFailure,
+        value: Option<&ConfigValue>,
+    ) -> Result<bool, V::Error> {
+        let digest = value.map(ConfigValue::digest);
+        if digest == failure.digest {
+            return Ok(true);
+        }
+        Ok(match self.failed_edits(namespace, key, failure)? {
+            Some(edits) => edits.fate_in(value) == Fate::Kept,
+            None => value.is_some() && digest != self.at(namespace, key, failure.base)?.digest,
+        })
+    }
+
+    /// Like [`Self::last_good_as_of`], with the failures as they stand now.
     pub fn last_good_at(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Layer, V::Error> {
-        let mut layer = self.permanent_up_to(namespace, key, number)?;
-        while let Some(failure) = self.failure_in(namespace, key, &layer)? {
+        self.last_good_as_of(namespace, key, number, None)
+    }
+
+    /// Returns what a change on top of version `base` is compared with: the newest permanent layer up to `base` that has
+    /// not been undone, and has no [failure](Self::failure_in). Changes that are still in their rollout count as good.
+    ///
+    /// For a published change, `as_of` is its log index, and later failures and undos do not count.
+    pub fn last_good_as_of(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        base: u64,
+        as_of: Option<u64>,
+    ) -> Result<Layer, V::Error> {
+        let last_undo = if as_of.is_some() { base } else { u64::MAX };
+        let mut layer = self.permanent_as_of(namespace, key, base, last_undo)?;
+        while let Some(failure) = self.failure_as_of(namespace, key, &layer, as_of)? {
             let beneath = if failure.version == layer.original {
                 failure.base
             } else {
                 layer.original.saturating_sub(1)
             };
-            layer = self.permanent_up_to(namespace, key, beneath)?;
+            layer = self.permanent_as_of(namespace, key, beneath, last_undo)?;
         }
         Ok(layer)
     }

@@ -245,7 +245,7 @@ impl<'v, V: StateView> History<'v, V> {
         self.permanent_as_of(namespace, key, number, u64::MAX)
     }
 
-    fn permanent_as_of(
+    pub(super) fn permanent_as_of(
         &mut self,
         namespace: &NamespacePath,
         key: &ConfigKey,

@@ -27,6 +27,7 @@ mod notifications;
 mod oracle;
 mod outbox;
 mod permissions;
+mod places;
 mod recovery;
 mod review_rules;
 mod reviewers;

@@ -29,6 +29,7 @@
 //! as `version=3`, and says why. A line that starts with `before 5:` or `from 5:` runs only at those cluster versions.
 //!
 //! `ledger PATH` lists the states of a rollout's changes, and `good PATH KEY` gives the value in its last good view.
+//! `baseline PATH KEY VERSION` names the last good version up to that one.
 
 mod git;
 mod http;
@@ -60,7 +61,8 @@ use confman_testing::forge::Branch;
 use confman_testing::world::{World, lineage};
 use step::Step;
 
-const QUERIES: [&str; 11] = [
+const QUERIES: [&str; 12] = [
+    "baseline",
     "good",
     "expiry",
     "live",
@@ -210,6 +212,7 @@ impl ScenarioRunner {
                 )
             }
             ["ledger", at] => rollout::describe_ledger(&self.world, at),
+            ["baseline", at, name, base] => rollout::describe_baseline(&self.world, at, name, base),
             ["good", at, name] => describe_value(rollout::last_good_value(&self.world, at, name).as_ref()),
             query => execute_query(&self.world, query, |name| self.id(name)),
         }

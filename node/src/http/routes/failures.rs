@@ -20,7 +20,7 @@ pub(super) fn find(
 ) -> Result<Option<FailureView>, ReadError> {
     let (owner, key) = (&version.namespace, &version.key);
     let mut history = History::new(view);
-    if history.outcomes(owner, key)?.failures().is_empty() {
+    if history.outcomes(owner, key)?.is_empty() {
         return Ok(None);
     }
     let layer = history.at(owner, key, version.number)?;

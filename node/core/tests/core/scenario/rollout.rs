@@ -4,6 +4,7 @@ use confman_core::namespace::iter_lineage;
 use confman_core::proposal::{Command, MoveRollout, RolloutStep};
 use confman_core::rollout::{Batch, HeldState, Rollout};
 use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{key, path};
 use confman_testing::world::{World, lineage};
@@ -53,6 +54,12 @@ pub(super) fn describe_ledger(world: &World, at: &str) -> String {
         states.extend(change.kept_by.is_some().then_some("(kept)"));
     }
     format!("[{}]", states.join(" "))
+}
+
+/// Names the version with which a change on top of version `base` is compared.
+pub(super) fn describe_baseline(world: &World, at: &str, name: &str, base: &str) -> String {
+    let layer = History::new(&world.state).last_good_at(&path(at), &key(name), base.parse().expect("a number"));
+    format!("version {}", layer.expect("memory is always readable").number)
 }
 
 pub(super) fn last_good_value(world: &World, at: &str, name: &str) -> Option<ConfigValue> {

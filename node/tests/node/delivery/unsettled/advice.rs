@@ -84,7 +84,8 @@ async fn failure_outlives_its_undo_until_the_line_is_delivered() {
 
     site.approve(again).await.expect("it is published");
     site.deliver_all(PARENT).await;
-    assert!(failed_versions(&site, FILE).await.is_empty());
+    assert_eq!(failed_versions(&site, FILE).await, [2]);
+    assert!(warnings(&site.open(PARENT, changes(file(0, "debug"))).await).is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -96,7 +97,7 @@ async fn failure_outlives_its_rollout_and_warns_a_direct_write() {
 
     let written = site.tree.write(&site.paths[PARENT], "mode", json!("bad")).await;
     assert_warns(&written.json(), "FailedBefore");
-    assert!(failed_versions(&site, "mode").await.is_empty());
+    assert_eq!(failed_versions(&site, "mode").await, [2]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

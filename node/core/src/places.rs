@@ -1,0 +1,17 @@
+//! Describes a change as edits at places, and tells whether a later value has kept, edited or dropped them
+//! (`docs/adr/0043-unsettled-changes.md`).
+//!
+//! Replaying the log depends on these answers, so they use no parser or diff library, and changing one needs a new
+//! cluster version. Every text has an outline, however malformed it is.
+
+mod edits;
+mod fate;
+mod moves;
+mod outline;
+mod place;
+mod syntax;
+
+pub use self::edits::Edits;
+pub use self::fate::Fate;
+pub use self::outline::Outline;
+pub use self::place::Place;

@@ -1,0 +1,99 @@
+//! Compares what one place had before a change, after it, and later.
+
+use std::collections::BTreeMap;
+
+use super::place::PathId;
+
+/// What a later value has made of an edit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fate {
+    /// The place is as it was before the change.
+    Dropped,
+    /// It is neither as before nor as after the change. This may be the fix, so it warns and never blocks.
+    Edited,
+    /// It is as the change left it, or cannot be shown not to be.
+    Kept,
+}
+
+/// Counts how often each of `sides` has each value.
+pub(super) fn tally<const N: usize>(sides: [&[String]; N]) -> BTreeMap<&str, [usize; N]> {
+    let mut counts = BTreeMap::new();
+    for (side, values) in sides.into_iter().enumerate() {
+        for value in values {
+            counts.entry(value.as_str()).or_insert([0; N])[side] += 1;
+        }
+    }
+    counts
+}
+
+/// Compares values regardless of their order.
+pub(super) fn differ(one: &[String], other: &[String]) -> bool {
+    one != other && tally([one, other]).values().any(|[one, other]| one != other)
+}
+
+/// The fate of the values that a change added and removed.
+pub(super) fn of_values(before: &[String], after: &[String], later: &[String]) -> Fate {
+    let (mut has_added, mut missing, mut novel) = (false, 0, 0);
+    for [was, became, is] in tally([before, after, later]).into_values() {
+        if became > was && is > was {
+            return Fate::Kept;
+        }
+        has_added |= became > was;
+        missing += was.saturating_sub(became.max(is));
+        novel += is.saturating_sub(was.max(became));
+    }
+    // A single setting is replaced by any other value. An entry of a list is not replaced by just any new entry.
+    let is_replaced = if before.len() == 1 {
+        has_added || novel > 0
+    } else {
+        has_added && novel >= missing
+    };
+    if missing > 0 && !is_replaced {
+        Fate::Kept
+    } else if missing > 0 || (has_added && novel > 0) {
+        Fate::Edited
+    } else {
+        Fate::Dropped
+    }
+}
+
+/// The fate of a reordering, or `None` if the change reordered nothing.
+pub(super) fn of_order(before: &[PathId], after: &[PathId], later: &[PathId]) -> Option<Fate> {
+    if before == after || before.len() < 2 {
+        return None;
+    }
+    let [before, after, later] = [before, after, later].map(positions);
+    // Equal entries cannot be told apart once one of them has come or gone.
+    let is_traceable =
+        |(entry, was): &(&PathId, &Vec<usize>)| after.get(*entry).is_some_and(|it| it.len() == was.len());
+    let mut entries = Vec::new();
+    for (entry, was) in before.iter().filter(is_traceable) {
+        for (nth, (was, became)) in was.iter().zip(&after[entry]).enumerate() {
+            entries.push((*became, *was, later.get(entry).and_then(|it| it.get(nth)).copied()));
+        }
+    }
+    entries.sort_unstable();
+    if entries.is_sorted_by_key(|(_, was, _)| *was) {
+        return None;
+    }
+    let mut remaining: Vec<_> = entries
+        .into_iter()
+        .filter_map(|(_, was, is)| Some((was, is?)))
+        .collect();
+    let mut swapped = remaining.windows(2).filter(|pair| pair[0].0 > pair[1].0).peekable();
+    let is_comparable = swapped.peek().is_some();
+    if swapped.any(|pair| pair[0].1 < pair[1].1) {
+        return Some(Fate::Kept);
+    }
+    remaining.sort_unstable();
+    let is_restored = is_comparable && remaining.is_sorted_by_key(|(_, is)| *is);
+    Some(if is_restored { Fate::Dropped } else { Fate::Edited })
+}
+
+fn positions(entries: &[PathId]) -> BTreeMap<PathId, Vec<usize>> {
+    let mut positions = BTreeMap::<_, Vec<_>>::new();
+    for (position, entry) in entries.iter().enumerate() {
+        positions.entry(*entry).or_default().push(position);
+    }
+    positions
+}

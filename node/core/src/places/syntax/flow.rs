@@ -1,0 +1,92 @@
+//! Reads JSON, and the bracketed lists and tables of YAML, TOML and HCL.
+
+use super::words::{scalar, unquote, unquoted};
+use super::{Label, Line, Tree};
+
+pub(super) fn read(tree: &mut Tree, node: usize, mut lines: &[Line<'_>]) {
+    while let Some((first, following)) = lines.split_first() {
+        lines = &following[read_value(tree, node, *first, following)..];
+    }
+}
+
+/// Reads until the brackets of `first` are closed. Returns how many of the `following` lines that took.
+pub(super) fn read_value(tree: &mut Tree, node: usize, first: Line<'_>, following: &[Line<'_>]) -> usize {
+    let mut reader = Reader {
+        tree,
+        root: node,
+        open: Vec::new(),
+        named: Some(node),
+    };
+    reader.read_line(first);
+    let mut taken = 0;
+    while let Some(line) = following.get(taken).filter(|_| !reader.open.is_empty()) {
+        reader.read_line(*line);
+        taken += 1;
+    }
+    taken
+}
+
+struct Reader<'t> {
+    tree: &'t mut Tree,
+    root: usize,
+    /// The unclosed nodes, each with its bracket.
+    open: Vec<(usize, char)>,
+    /// The node that awaits its value.
+    named: Option<usize>,
+}
+
+impl Reader<'_> {
+    fn read_line(&mut self, (number, line): Line<'_>) {
+        let code = self.tree.take_comment(line, &["#", "//"]);
+        let mut start = 0;
+        for (offset, character) in unquoted(code) {
+            let text = &code[start..offset];
+            match character {
+                ':' | '=' if self.named.is_none() && matches!(self.open.last(), Some((_, '{'))) => {
+                    let label = Label::Member(unquote(text.trim()).to_owned());
+                    self.named = Some(self.tree.add(self.parent(), label, number));
+                }
+                '{' | '[' => {
+                    self.add_scalar(text, number);
+                    let node = self.next_node(number);
+                    self.open.push((node, character));
+                }
+                ',' | '}' | ']' => {
+                    self.add_scalar(text, number);
+                    self.named = None;
+                    self.open.pop_if(|_| character != ',');
+                }
+                _ => continue,
+            }
+            start = offset + 1;
+        }
+        self.add_scalar(&code[start..], number);
+    }
+
+    fn parent(&self) -> usize {
+        self.open.last().map_or(self.root, |(node, _)| *node)
+    }
+
+    fn next_node(&mut self, line: usize) -> usize {
+        let parent = self.parent();
+        self.named
+            .take()
+            .unwrap_or_else(|| self.tree.add(parent, Label::Item, line))
+    }
+
+    fn add_scalar(&mut self, text: &str, line: usize) {
+        let text = text.trim();
+        if text.is_empty() {
+            return;
+        }
+        self.named.take_if(|node| *node == self.root);
+        let node = self.next_node(line);
+        if text.starts_with('"') && text.contains("\\n") && !text.contains("\\\\n") {
+            let content = unquote(text).replace("\\\"", "\"").replace("\\t", "\t");
+            let lines: Vec<_> = content.split("\\n").map(|part| (line, part)).collect();
+            self.tree.read_embedded(node, &lines);
+        } else {
+            self.tree.append(node, scalar(text), line);
+        }
+    }
+}

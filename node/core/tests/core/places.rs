@@ -1,0 +1,242 @@
+//! What a change has edited, and what later values make of it.
+
+use confman_core::places::Fate::{Dropped, Edited, Kept};
+use confman_core::places::{Edits, Fate, Outline};
+use confman_core::value::ConfigValue;
+use confman_testing::builders::{key, value};
+use proptest::prelude::*;
+
+fn text(text: &str) -> ConfigValue {
+    ConfigValue::from_text(text).expect("a text")
+}
+
+/// Checks the `places` of the change to `after`, and its fate in each later text.
+#[track_caller]
+fn check(name: &str, [before, after]: [&str; 2], places: &[&str], fates: &[(&str, Fate)]) {
+    let edits = Edits::between(&key(name), Some(&text(before)), Some(&text(after)));
+    assert_eq!(edits.places().map(ToString::to_string).collect::<Vec<_>>(), places);
+    // The blank line keeps equal digests from deciding.
+    let sides = [
+        (before, Dropped),
+        (after, if places.is_empty() { Dropped } else { Kept }),
+    ];
+    for (later, fate) in fates.iter().chain(&sides) {
+        assert_eq!(edits.fate_in(Some(&text(&format!("{later}\n")))), *fate, "{later}");
+    }
+}
+
+#[test]
+fn swap_is_two_edits() {
+    let file = |blue: u32, green: u32, level: &str| {
+        format!(
+            "blue:\n  host: blue.shop\n  weight: {blue}\ngreen:\n  host: green.shop\n  weight: {green}\n\
+        log:\n  format: json\n  level: {level}\n"
+        )
+    };
+    check(
+        "a.yml",
+        [&file(100, 0, "info"), &file(0, 100, "info")],
+        &["blue.weight", "green.weight"],
+        &[
+            (&file(0, 100, "debug"), Kept),
+            (&file(50, 50, "info"), Edited),
+            ("blue.weight: 0 # why", Kept),
+            ("blue: {weight: 0}", Kept),
+        ],
+    );
+}
+
+#[test]
+fn equal_line_in_another_section_is_another_setting() {
+    let file = |pay: bool, news: bool| {
+        format!("payments:\n  enabled: {pay}\n  retries: 3\nnewsletter:\n  sender: shop\n  enabled: {news}\n")
+    };
+    check(
+        "a.yml",
+        [&file(true, false), &file(false, false)],
+        &["payments.enabled"],
+        &[(&file(false, true), Kept)],
+    );
+    check(
+        "a.yml",
+        [&file(true, true), &file(false, true)],
+        &["payments.enabled"],
+        &[(&file(true, false), Dropped)],
+    );
+}
+
+#[test]
+fn removal_counts_beside_another_edit() {
+    let file = |deny: &str, timeout: u32| {
+        format!("location /admin {{\n  allow 10.0.0.0/8;\n{deny}}}\ngzip on;\nkeepalive_timeout {timeout};\n")
+    };
+    check(
+        "a.conf",
+        [&file("  deny all;\n", 10), &file("", 20)],
+        &["location /admin > deny", "keepalive_timeout"],
+        &[(&file("", 30), Kept), (&file("deny all;", 30), Edited)],
+    );
+}
+
+#[test]
+fn property_is_followed_wherever_it_stands() {
+    let before = "db.pool=50\nserver.port=8080\nshop.name=corner\nshop.currency=EUR\nlog.level=info\n";
+    check(
+        "a.properties",
+        [before, &format!("db.schema=recreate\n{before}")],
+        &["db.schema"],
+        &[
+            (&format!("{before}db.schema : recreate"), Kept),
+            (&format!("{before}cache.ttl=60"), Dropped),
+            ("#db.schema=recreate", Dropped),
+        ],
+    );
+    check(
+        "a.properties",
+        [before, &before.replace("50", "2")],
+        &["db.pool"],
+        &[(&before.replace("50", "3"), Edited)],
+    );
+}
+
+#[test]
+fn renamed_block_keeps_its_line_unless_the_change_named_it() {
+    let file = |path: &str, rule: &str| format!("gzip on;\nlocation {path} {{\n  {rule} all;\n}}\n");
+    check(
+        "a.conf",
+        [&file("/preview", "deny"), &file("/preview", "allow")],
+        &["location /preview > allow", "location /preview > deny"],
+        &[(&file("/admin", "allow"), Kept), (&file("/admin", "deny"), Edited)],
+    );
+    check(
+        "a.yml",
+        ["a:\n  x: 1", "a:\n  x: 1\n  y: 2"],
+        &["a.y"],
+        &[("b:\n  x: 1\n  y: 2", Kept)],
+    );
+    check(
+        "a.yml",
+        ["x: 1", "x: 1\ncach:\n  y: 2"],
+        &["cach.y"],
+        &[("x: 1\ncache:\n  y: 2", Edited)],
+    );
+}
+
+#[test]
+fn order_counts_only_where_it_matters() {
+    check(
+        "a.conf",
+        ["a { allow x; deny all; }", "a { deny all; allow x; }"],
+        &["a"],
+        &[("a { deny all; allow y; allow x; }", Kept)],
+    );
+    check(
+        "a.yml",
+        ["a:\n- x\n- y", "a:\n- y\n- x"],
+        &["a"],
+        &[("a: [z, y, x]", Kept), ("a: [x, z, y]", Dropped)],
+    );
+    check("a.yml", ["a:\n  x: 1\n  y: 2", "a:\n\n    y: 2\n    x: 1"], &[], &[]);
+}
+
+#[test]
+fn items_and_blocks_are_followed_past_an_insertion() {
+    check(
+        "a.yml",
+        ["a:\n- name: x\n  n: 1", "a:\n- name: x\n  n: 2"],
+        &["a[x].n"],
+        &[("a:\n- name: y\n  n: 2\n- name: x\n  n: 1", Dropped)],
+    );
+    check(
+        "a.yml",
+        ["a:\n- n: 1", "a:\n- n: 2"],
+        &["a[0].n"],
+        &[("a:\n- n: 1\n- n: 2", Kept)],
+    );
+    check(
+        "a.conf",
+        ["s { a 1; b 1; }", "s { a 1; }"],
+        &["s > b"],
+        &[("s { a 2; b 1; }\ns { a 1; }", Kept)],
+    );
+}
+
+#[test]
+fn every_format_has_places() {
+    for (name, template, place) in [
+        ("a", r#"{"db":{"pool":VALUE,"x":"a,b"}}"#, "db.pool"),
+        ("a.yml", "n: 1\n---\nn: VALUE", "[1].n"),
+        ("a.yml", "a.conf: |\n  s {\n    n VALUE;\n  }\nb: 1", "a.conf > s > n"),
+        ("a.env", "export N=VALUE # why\nM=1", "N"),
+        ("a", "[x]\nn = 1\n[y]\nn = VALUE", "y.n"),
+        ("a.toml", "[[x]]\nname = \"y\"\nn = [\n  VALUE,\n]", "x[y].n"),
+        (
+            "a.xml",
+            "<a>\n<b name=\"x\" n=\"VALUE\"/><b n=\"1\"/></a>",
+            "a > b x > @n",
+        ),
+        ("a.xml", "<a><!-- <c> --><b>VALUE</b></a>", "a > b"),
+        ("a.hcl", "job \"x\" {\n  n = VALUE\n}", "job \"x\" > n"),
+        (
+            "a.conf",
+            "server\n{\n  server_name x;\n  listen VALUE;\n}",
+            "server[x] > listen",
+        ),
+        (
+            "a.cfg",
+            "backend x\n  timeout server VALUE\n  timeout connect 1",
+            "backend x > timeout server",
+        ),
+        ("a", "one\nVALUE", ""),
+    ] {
+        let [before, after, later] = ["1", "2", "3"].map(|it| template.replace("VALUE", it));
+        check(name, [&before, &after], &[place], &[(&later, Edited)]);
+    }
+}
+
+#[test]
+fn comments_count_only_alone() {
+    check("a.yml", ["n: 1", "n: 2 # why"], &["n"], &[("n: 1 # why", Dropped)]);
+    check("a.yml", ["n: 1", "n: 1 # why"], &[""], &[("n: 2 # why", Kept)]);
+}
+
+#[test]
+fn scalars_objects_and_deletions_have_fates() {
+    for (sides, fate) in [
+        ([Some("1"), Some("2"), Some("3")], Edited),
+        ([Some("1"), None, Some("3")], Edited),
+        ([None, Some("2"), None], Dropped),
+        ([Some("1"), Some(r#"{"a":1}"#), Some(r#"{"a":2}"#)], Edited),
+        ([Some(r#"{"a":1}"#), Some("{}"), Some(r#"{"b":1}"#)], Kept),
+    ] {
+        let [before, after, later] = sides.map(|side| side.map(value));
+        let edits = Edits::between(&key("a"), before.as_ref(), after.as_ref());
+        assert_eq!(edits.fate_in(later.as_ref()), fate, "{sides:?}");
+    }
+}
+
+#[test]
+fn lines_and_places_map_to_each_other() {
+    let outline = Outline::of_text(&key("a.conf"), "a {\n  allow x;\n\n  allow y;\n}");
+    assert_eq!(outline.lines_of(outline.place_of_line(2).expect("a place")), [2, 4]);
+    assert_eq!(outline.place_of_line(3), None);
+}
+
+#[test]
+fn deep_nesting_needs_no_deep_stack() {
+    for opening in ["[", "a {", "<a>", "- "] {
+        let outline = Outline::of_text(&key("a"), &(opening.repeat(50_000) + "\n"));
+        assert!(outline.place_of_line(1).is_some());
+    }
+}
+
+proptest! {
+    #[test]
+    fn any_text_can_be_compared(texts in prop::array::uniform3(r#"[ab é\n\-:=;,#|$/<>{}\[\]"'\\]{0,40}"#)) {
+        let [before, after, later] = texts.map(|it| text(&it));
+        for name in ["a", "a.json", "a.yml", "a.properties", "a.toml", "a.hcl"] {
+            let edits = Edits::between(&key(name), Some(&before), Some(&after));
+            prop_assert_eq!(edits.fates_in(Some(&later)).len(), edits.places().count());
+        }
+    }
+}
