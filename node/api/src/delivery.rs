@@ -182,10 +182,10 @@ pub enum ActionNeeds {
     Unknown,
 }
 
-/// A descendant in which activating a standby change leaves some of its keys as they are.
+/// A namespace in which activating a standby change leaves some of its keys as they are.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UnreachedView {
-    /// The descendant.
+    /// A descendant, or the standby change's own namespace.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
     /// The keys that are overridden there, or not inherited.
@@ -198,6 +198,9 @@ pub struct UnreachedView {
 pub struct NowView {
     /// The items, worst first.
     pub items: Vec<NowItem>,
+    /// How far the log's time is ahead of this node's clock, if by more than a minute. Soaks and temporary values end late.
+    #[serde(rename = "logTimeAheadSeconds", default, skip_serializing_if = "Option::is_none")]
+    pub log_time_ahead_seconds: Option<u64>,
     /// True if there may be more than these.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub truncated: bool,

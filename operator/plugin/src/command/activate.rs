@@ -91,6 +91,7 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
              {id}` shows this one. Otherwise two admins lift the freeze: {KUBECTL_CONFMAN} unfreeze NAMESPACE"
         ))
     }))?;
+    print_warnings(&activation, Warning::ENDS_EARLY);
     let message = if args.end {
         let mut available = all.iter().filter(|standby| standby.available_until.is_some());
         let again = if available.any(|standby| standby.name == *name && standby.namespace == *namespace) {
@@ -169,9 +170,8 @@ fn print_effect(options: &Options, request: &PublishRequestView) {
         )));
         print_notice(RequestDiff::from_response(request).render().trim_end());
     }
-    let mut failed = request.warnings.clone();
-    failed.retain(|warning| warning.code == Warning::FAILED_BEFORE);
-    warnings::print_all(&warnings::from_response(&failed));
+    print_warnings(request, Warning::FAILED_BEFORE);
+    print_warnings(request, Warning::DISARMS_STANDBY);
     for descendant in &request.unreached {
         print_notice(&sanitize(&format!(
             "warning: it does not reach {}, which overrides or does not inherit {}",
@@ -179,6 +179,12 @@ fn print_effect(options: &Options, request: &PublishRequestView) {
             to_shown(&comma_separated(&descendant.keys))
         )));
     }
+}
+
+fn print_warnings(request: &PublishRequestView, code: &str) {
+    let mut wanted = request.warnings.clone();
+    wanted.retain(|warning| warning.code == code);
+    warnings::print_all(&warnings::from_response(&wanted));
 }
 
 /// Finds the one standby change with this name or ID. One in `within` itself wins over those below it.
