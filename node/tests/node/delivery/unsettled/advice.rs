@@ -84,7 +84,8 @@ async fn failure_outlives_its_undo_until_the_line_is_delivered() {
 
     site.approve(again).await.expect("it is published");
     site.deliver_all(PARENT).await;
-    assert!(failed_versions(&site, FILE).await.is_empty());
+    assert_eq!(failed_versions(&site, FILE).await, [2]);
+    assert!(warnings(&site.open(PARENT, changes(file(0, "debug"))).await).is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -96,7 +97,7 @@ async fn failure_outlives_its_rollout_and_warns_a_direct_write() {
 
     let written = site.tree.write(&site.paths[PARENT], "mode", json!("bad")).await;
     assert_warns(&written.json(), "FailedBefore");
-    assert!(failed_versions(&site, "mode").await.is_empty());
+    assert_eq!(failed_versions(&site, "mode").await, [2]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -432,8 +433,8 @@ async fn hidden_change_is_finished_once_its_switch_is_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn revert_conflicts_where_a_later_edit_keeps_part_of_a_value() {
-    let line = |host: &str, port: u32, rate: u32| format!("server {host}.svc:{port};\n\nrate {rate};\n");
+async fn revert_names_the_value_that_a_later_edit_has_changed() {
+    let line = |host: &str, port: u32, rate: u32| format!("server: {host}.svc:{port}\n\nrate: {rate}\n");
     let in_file = |host, port, rate| json!({FILE: line(host, port, rate)});
     let beside_file = |host, port, rate| json!({FILE: line(host, port, 1), "rate": rate});
     let in_key = |host, port, rate| json!({"url": format!("{host}.svc:{port}"), "rate": rate});
@@ -444,14 +445,8 @@ async fn revert_conflicts_where_a_later_edit_keeps_part_of_a_value() {
         site.publish(PARENT, values("prod", 80, 20)).await;
         let harm = site.publish_body(PARENT, changes(values("staging", 80, 2))).await;
         site.publish(PARENT, values("staging", 90, 2)).await;
-        let revert = json!({"reverts": harm["id"]});
-        let refused = site.tree.dry_run(&site.paths[PARENT], revert).await;
-        refused.assert_status(409);
-        refused.assert_contains("conflict with reverting");
-
-        site.publish(PARENT, values("live", 90, 2)).await;
-        take_back(&site, &harm, "revert").await;
-        assert_served(&site, values("live", 90, 20)).await;
+        assert_warns(&take_back(&site, &harm, "revert").await, "NotReverted");
+        assert_served(&site, values("staging", 90, 20)).await;
     }
 }
 
