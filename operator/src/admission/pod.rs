@@ -27,7 +27,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
         return Err(Denial::invalid("the Kubernetes namespace has an invalid name"));
     }
     let to_denial = |error: kube::Error| Denial::internal(error.to_string());
-    let reading = reads::read(&admission.lookup.client, &request.namespace, &references);
+    let reading = reads::read(&admission.lookup.client, &request.namespace, &pod.metadata, &references);
     let found = Box::pin(reading).await.map_err(to_denial)?;
     let mut deploy_patch = Vec::new();
     for name in found.deployable {

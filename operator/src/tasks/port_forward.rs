@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
+use std::time::{Duration, Instant};
 
 use confman_api::internal::ConfigNamespace;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
@@ -21,6 +22,11 @@ use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::runtime::context::Context;
 
 const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
+/// How long an edit of the `Role` or `RoleBinding` by someone else can go unnoticed.
+const RECHECK_INTERVAL: Duration = Duration::from_mins(2);
+
+/// What was last granted for each cluster, by UID, and when.
+pub(super) type Grants = BTreeMap<String, (Value, Instant)>;
 
 /// Syncs the cluster's port-forward `Role` and `RoleBinding` with the role holders in `namespaces`, as read from the
 /// nodes.
@@ -28,6 +34,7 @@ pub(super) async fn grant_access(
     context: &Context,
     cluster: &ConfmanCluster,
     namespaces: &[ConfigNamespace],
+    grants: &mut Grants,
 ) -> Result<(), Error> {
     let names = ClusterNames::for_cluster(cluster);
     let name = format!("confman:{}:port-forward", names.cluster);
@@ -45,11 +52,22 @@ pub(super) async fn grant_access(
     let subjects = rbac_subjects(holders, aliases.unwrap_or(&BTreeMap::new()));
     let binding = json!({"kind": "RoleBinding", "roleRef": {"apiGroup": RBAC_GROUP, "kind": "Role", "name": name},
         "subjects": (!subjects.is_empty()).then_some(subjects)});
+    let (uid, desired) = (cluster.uid().unwrap_or_default(), json!([role, binding]));
+    grants.retain(|_, (_, at)| at.elapsed() < RECHECK_INTERVAL);
+    if grants.get(&uid).is_some_and(|(granted, _)| *granted == desired) {
+        return Ok(());
+    }
+    // A write that fails may still have been applied.
+    grants.remove(&uid);
     let applied = async {
         apply_if_changed::<Role>(context, cluster, &name, role).await?;
         apply_if_changed::<RoleBinding>(context, cluster, &name, binding).await
     };
     match applied.await {
+        Ok(()) => {
+            grants.insert(uid, (desired, Instant::now()));
+            Ok(())
+        }
         // The installation opted out of this permission; its admins bind `confman-reach-nodes` themselves.
         Err(kube::Error::Api(status)) if status.code == 403 => Ok(()),
         other => other.map_err(Error::kubernetes("let role holders port-forward")),

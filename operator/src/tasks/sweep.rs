@@ -36,6 +36,7 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
         return;
     }
     let mut canaries = AbandonedCanaries::default();
+    let mut grants = port_forward::Grants::new();
     while sleep_unless_stopped(SWEEP_INTERVAL, &stop).await {
         context.evict_deleted_objects();
         update_metrics(&context);
@@ -47,7 +48,7 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
             if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
                 continue;
             }
-            sweep_cluster(&context, &cluster, &mut canaries).await;
+            sweep_cluster(&context, &cluster, &mut canaries, &mut grants).await;
         }
         canaries.sweep(&context).await;
     }
@@ -117,7 +118,12 @@ where
 }
 
 /// Runs each step of the sweep for one cluster. A failure in one step is logged and does not block the others.
-async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster, canaries: &mut AbandonedCanaries) {
+async fn sweep_cluster(
+    context: &SharedContext,
+    cluster: &ConfmanCluster,
+    canaries: &mut AbandonedCanaries,
+    grants: &mut port_forward::Grants,
+) {
     let log_failure = |action: &str, error: Error| {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
         tracing::warn!(cluster, error, "cannot {action}");
@@ -131,7 +137,7 @@ async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster, canari
     }
     match client.list_namespaces().await {
         Ok(namespaces) => {
-            if let Err(error) = port_forward::grant_access(context, cluster, &namespaces).await {
+            if let Err(error) = port_forward::grant_access(context, cluster, &namespaces, grants).await {
                 log_failure("grant port-forward access", error);
             }
             if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces, canaries).await {

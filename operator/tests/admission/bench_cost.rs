@@ -23,7 +23,7 @@ const POD_ROUNDS: usize = 101;
 const CRASHES: u8 = 3;
 const CRASH_SPACING: Duration = Duration::from_millis(1667);
 /// The operator polls for a while after the last change.
-const SETTLING_TIME: Duration = Duration::from_secs(20);
+const SETTLING_TIME: Duration = Duration::from_secs(35);
 
 fn setting(name: &str, default: &str) -> String {
     std::env::var(name).unwrap_or_else(|_| default.to_owned())
@@ -49,14 +49,14 @@ async fn compare_pod_creation(onboarded: &Team, plain: &Team) -> String {
 
 /// Returns the mean seconds from the crash of a victim's canary to the undo, while `others` roll out `value`.
 async fn time_undo(victims: &[Workload], others: &[Workload], value: &str) -> f64 {
-    join_all(victims.iter().chain(others).map(|it| it.deploy(value))).await;
+    join_all(victims.iter().chain(others).map(|it| it.publish(value))).await;
     let canaries = join_all(victims.iter().map(Workload::wait_for_canary)).await;
     let crashes = victims.iter().zip(canaries).zip(0_u32..);
     let times = crashes.map(async |((victim, canary), position)| {
         sleep(CRASH_SPACING * position).await;
         victim.crash(&canary).await;
         let crashed = Instant::now();
-        victim.wait_undone().await;
+        victim.wait_undone(value).await;
         crashed.elapsed().as_secs_f64()
     });
     join_all(times).await.iter().sum::<f64>() / f64::from(CRASHES)
@@ -92,16 +92,6 @@ async fn run(sizes: &[usize], idle_time: Duration) {
             Box::pin(workload.wait_settled()).await;
         }
         print_row(size, "Setting up", &format!("{:.0?}", started.elapsed()));
-        let (creation, ()) = tokio::join!(compare_pod_creation(&teams[0], &plain), sleep(SETTLING_TIME));
-        print_row(size, "Creating a pod, onboarded against plain", &creation);
-        let (rate, details) = Box::pin(calls::measure(admin, idle_time)).await;
-        print_row(
-            size,
-            "Idle API calls, without leases and guards",
-            &format!("{rate:.2} a second"),
-        );
-        print_row(size, &format!("Calls in {idle_time:?}, with Kubernetes' own"), &details);
-
         let (first, second) = victims.split_at(CRASHES.into());
         let (others, value) = (&healthy[..healthy.len().min(MAX_OTHERS)], format!("size-{size}"));
         let alone = time_undo(first, &[], &value).await;
@@ -112,6 +102,19 @@ async fn run(sizes: &[usize], idle_time: Duration) {
             &format!("Crash to undo while {} roll out, against alone", others.len()),
             &result,
         );
+        join_all(others.iter().map(|it| it.wait_rolled_out(&value))).await;
+        join_all(victims.iter().map(Workload::wait_recovered)).await;
+
+        let (creation, ()) = tokio::join!(compare_pod_creation(&teams[0], &plain), sleep(SETTLING_TIME));
+        print_row(size, "Creating a pod, onboarded against plain", &creation);
+        let (rate, details) = Box::pin(calls::measure(admin, idle_time)).await;
+        print_row(
+            size,
+            "Idle API calls, without leases and guards",
+            &format!("{rate:.2} a second"),
+        );
+        print_row(size, &format!("Calls in {idle_time:?}, with Kubernetes' own"), &details);
+
         let peak = installation.operator.memory().peak_kib / 1024;
         print_row(size, "The operator's peak memory", &format!("{peak} MiB"));
         count = size;

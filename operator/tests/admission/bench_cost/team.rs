@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use confman_crds::{CANARY_LABEL, ConfigNamespace, DELIVERED, DeployState, ROLLOUT_OPT_IN_ANNOTATION};
+use confman_crds::{CANARY_LABEL, ConfigNamespace, DELIVERED, PublishRequest, ROLLOUT_OPT_IN_ANNOTATION};
 use confman_operator_testing::api::{ApiExt as _, has_condition};
 use confman_operator_testing::kubernetes::client;
 use confman_operator_testing::wait::eventually;
@@ -27,12 +27,21 @@ pub(super) struct Team {
     deployments: Api<Deployment>,
     owners: Api<ConfigNamespace>,
     reviewer: Api<ConfigNamespace>,
+    requester: Api<PublishRequest>,
+    publisher: Api<PublishRequest>,
 }
 
 /// No scheduler has this name, so only the scripted kubelet writes the pod's status.
 fn pod_spec(config_map: &str) -> Value {
     json!({"schedulerName": "none", "containers": [{"name": "app", "image": "app",
         "envFrom": [{"configMapRef": {"name": config_map}}], "readinessProbe": {"tcpSocket": {"port": 80}}}]})
+}
+
+fn is_ready(deployment: &Deployment) -> bool {
+    deployment
+        .status
+        .iter()
+        .any(|status| status.ready_replicas == Some(REPLICAS))
 }
 
 impl Team {
@@ -45,6 +54,8 @@ impl Team {
         if is_onboarded {
             world.label(CANARY_LABEL, json!("true")).await;
             world.bind_role("confman-deploys", &[ADMISSION]).await;
+            world.bind_role("confman-edit", &["ada", "bob"]).await;
+            world.bind_role("confman-reviewer", &["bob"]).await;
             for role in ["confman-projector", "confman-rollout", "confman-evict"] {
                 world.bind_role(role, &[OPERATOR]).await;
             }
@@ -55,6 +66,8 @@ impl Team {
             deployments: world.api("admin").await,
             owners: world.api("platform").await,
             reviewer: world.api("admin").await,
+            requester: world.api("ada").await,
+            publisher: world.api("bob").await,
             name: world.namespace,
         }
     }
@@ -69,14 +82,15 @@ impl Team {
             "spec": {"replicas": REPLICAS, "selector": {"matchLabels": {LABEL: name}},
                 "template": {"metadata": {"labels": {LABEL: name}}, "spec": pod_spec(&name)}}});
         self.deployments.must_create(deployment).await;
-        let is_ready = |it: &Deployment| it.status.iter().any(|status| status.ready_replicas == Some(REPLICAS));
         self.deployments.wait_until(&name, "its pods are ready", is_ready).await;
         let stage = json!({"name": "canary", "workloads": [{"kind": "Deployment", "name": name}], "pods": 1,
             "restart": true, "soak": soak});
         let owner = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": name},
             "spec": {"clusterRef": {"name": "demo", "namespace": cluster_namespace}, "path": format!("/{}/{name}", self.name),
                 "projections": [{"configMapName": name, "format": "keys", "files": ["colour"], "acceptDeploys": true}],
-                "workflow": {"autoUndo": true}, "rollout": {"stages": [stage], "bake": "5s"}}});
+                "roles": {"editor": ["user:ada"], "publisher": ["user:bob"]},
+                "workflow": {"minApprovers": 1, "autoUndo": true, "defaultUndoWindow": "1h"},
+                "rollout": {"stages": [stage], "bake": "5s"}}});
         self.owners.must_create(owner).await;
         Box::pin(self.approve_governance(&name)).await;
         Workload {
@@ -129,9 +143,32 @@ impl Workload {
             .await;
     }
 
-    pub(super) async fn deploy(&self, value: &str) {
-        let patch = json!({"data": {"colour": value}});
-        self.team.maps.merge(&self.name, &patch).await.expect("a deploy passes");
+    fn request_name(&self, value: &str) -> String {
+        format!("{}-{value}", self.name)
+    }
+
+    /// Submits and approves a request. A deploy would get no canary, because admission cannot reach the nodes' Service here.
+    pub(super) async fn publish(&self, value: &str) {
+        let (team, name) = (&self.team, self.request_name(value));
+        let request = json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest", "metadata": {"name": name},
+            "spec": {"namespaceRef": {"name": self.name}, "key": "colour", "operation": "Put", "text": value}});
+        team.requester.must_create(request).await;
+        let digest = |request: &PublishRequest| request.status.as_ref()?.digest.clone();
+        let pending = team
+            .requester
+            .wait_until(&name, "it awaits approval", |it| digest(it).is_some())
+            .await;
+        let review = review_json("bob", &json!({"reviewedDigest": digest(&pending)}));
+        team.publisher.add_review(&name, review).await.expect("bob may approve");
+    }
+
+    pub(super) async fn wait_rolled_out(&self, value: &str) {
+        let has_value = |map: &ConfigMap| json!(map.data)["colour"] == value;
+        self.team
+            .maps
+            .wait_until(&self.name, "it has the value", has_value)
+            .await;
+        Box::pin(self.wait_settled()).await;
     }
 
     /// Returns the name of the canary pod.
@@ -147,6 +184,14 @@ impl Workload {
         .await
     }
 
+    /// Waits until the crashed canary has been replaced.
+    pub(super) async fn wait_recovered(&self) {
+        self.team
+            .deployments
+            .wait_until(&self.name, "its pods are ready again", is_ready)
+            .await;
+    }
+
     pub(super) async fn crash(&self, pod: &str) {
         self.team
             .pods
@@ -155,14 +200,14 @@ impl Workload {
             .expect("the pod exists");
     }
 
-    pub(super) async fn wait_undone(&self) {
-        let is_undone = |owner: &ConfigNamespace| {
-            let mut deploys = owner.status.iter().flat_map(|status| &status.deploys);
-            deploys.any(|deploy| deploy.state == DeployState::Undone)
+    pub(super) async fn wait_undone(&self, value: &str) {
+        let is_undone = |request: &PublishRequest| {
+            let mut conditions = request.status.iter().flat_map(|status| &status.conditions);
+            conditions.any(|condition| condition.reason == "Undone")
         };
         self.team
-            .owners
-            .wait_until(&self.name, "the deploy is undone", is_undone)
+            .requester
+            .wait_until(&self.request_name(value), "it is undone", is_undone)
             .await;
     }
 }
