@@ -45,6 +45,7 @@ pub(crate) struct Oracle {
 
 impl Oracle {
     /// Updates the model with one log entry. Panics if the entry published something that the rules forbid.
+    #[expect(clippy::too_many_lines, reason = "one line for each command")]
     pub(crate) fn check_entry(&mut self, entry: &LoggedProposal) {
         if let Command::RaiseClusterVersion(command) = &entry.proposal.command {
             self.version = command.to;

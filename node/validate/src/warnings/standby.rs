@@ -202,7 +202,7 @@ impl Validator {
                 after.extend(bound.iter().cloned());
                 match self.violations_under(view, &after, &edit_reaching(view, &standby, path)?) {
                     Ok(violations) if !violations.is_empty() => {
-                        warnings.push(warning(&field, &standby, consequence, may_read))
+                        warnings.push(warning(&field, &standby, consequence, may_read));
                     }
                     Err(ValidationError::State(error)) => return Err(error),
                     // The write itself reports a schema that does not compile.

@@ -1,5 +1,7 @@
 //! Gives each `ConfigMap` of a rollout the view of its stage, as the nodes render it.
 
+use std::time::Duration;
+
 use confman_api::safeguards::DEFAULT_SOAK;
 use confman_crds::{DeliveryState, ProjectionProblem, RolloutStatus, StageStatus};
 use confman_translate::adoption;
@@ -50,12 +52,7 @@ pub(super) fn plan<'a>(
     if let Some(cause) = holds::find_awaited(observed, facts, projection) {
         status.blocked = None;
         status.problem = Some(to_problem(cause.clone()));
-        let is_new = projection.is_new(observed.owner);
-        actions.requeue_within(if is_new {
-            SOAK_POLL_INTERVAL
-        } else {
-            STALLED_POLL_INTERVAL
-        });
+        actions.requeue_within(awaiting_interval(observed, projection));
         return status;
     }
     let stored_revision = observed.stored_progress.rollout.as_ref().map(|own| own.revision);
@@ -152,6 +149,15 @@ pub(super) fn plan<'a>(
         actions.requeue_within(STALLED_POLL_INTERVAL);
     }
     status
+}
+
+/// A `ConfigMap` that was uninstalled may stay away for good.
+fn awaiting_interval(observed: &Observed<'_>, projection: &StagedProjection) -> Duration {
+    if projection.is_new(observed.owner) {
+        SOAK_POLL_INTERVAL
+    } else {
+        STALLED_POLL_INTERVAL
+    }
 }
 
 fn record_problems(observed: &Observed<'_>, mut problems: Vec<Cause>, has_writes: bool, status: &mut RolloutStatus) {

@@ -2,10 +2,11 @@
 
 use confman_api::ids::ConfigKey;
 use confman_crds::{DeployState, PAUSED_ANNOTATION, ProjectionFormat};
+use confman_translate::adoption::moving::MOVE_ANNOTATION;
 use confman_translate::{adoption, pod_template};
 use kube::ResourceExt as _;
 
-use super::origin::{MOVE_ANNOTATION, Origin, Record};
+use super::origin::{Origin, Record};
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::workload::Workload;
