@@ -6435,6 +6435,12 @@ spec:
                 required:
                 - username
                 type: object
+              reverts:
+                description: ID of the published request that this one takes back. `kubectl confman revert` sets it. Needs cluster version 7.
+                maxLength: 64
+                minLength: 1
+                nullable: true
+                type: string
               secretRef:
                 description: 'The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.'
                 maxLength: 2048
