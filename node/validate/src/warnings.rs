@@ -224,12 +224,16 @@ impl Validator {
                 warnings.extend(type_change_warning(key, old, new, is_secret || put.is_hidden));
             }
             let schemas = active.as_ref().map(|found| &found.schema_set);
-            warnings.extend(syntax::invalid_syntax_warning(
-                &put,
-                schemas,
-                checks_portability,
-                is_secret || put.is_hidden,
-            ));
+            let is_hidden = is_secret || put.is_hidden;
+            let mut invalid = syntax::invalid_syntax_warning(&put, schemas, checks_portability, is_hidden);
+            if invalid.is_none() && checks_portability && view.has(Feature::Places)? {
+                let old = old.map(|old| {
+                    self.host
+                        .decrypt_or_original(old.origin.unwrap_or(namespace), key, old.value)
+                });
+                invalid = syntax::merge_remains_warning(&put, old.as_deref(), is_hidden);
+            }
+            warnings.extend(invalid);
             puts.push(put);
         }
         warnings.extend(rendering::render_warnings(view, effect, &puts, &deleted, may_read)?);

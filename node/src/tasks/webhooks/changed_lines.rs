@@ -1,7 +1,5 @@
-//! Summarises the edit of a file by its changed lines, since both versions usually begin alike.
+//! Summarises the edit of a file by line numbers. It quotes no line, since one may hold a password.
 
-use confman_api::effective_change::{EffectiveChangeView, EffectiveValue};
-use confman_core::value::ConfigValue;
 use confman_formats::merge::diff_lines;
 use confman_validate::changes::KeyDiff;
 
@@ -22,36 +20,26 @@ pub(super) fn summarise(diff: &KeyDiff<'_>) -> Option<String> {
         return None;
     }
     let hunks = diff_lines(&old, &new);
-    let to_side = |lines: &[&str]| {
-        (!lines.is_empty()).then(|| EffectiveValue {
-            namespace: after.namespace.clone(),
-            version: None,
-            value: ConfigValue::from_text(&lines.join("\n")).ok(),
-            is_secret: false,
-        })
-    };
-    let mut parts = Vec::new();
-    for hunk in hunks.iter().take(MAX_HUNKS) {
-        let (removed, added) = (to_side(&old[hunk.old.clone()]), to_side(&new[hunk.new.clone()]));
-        let view = EffectiveChangeView::new(&after.namespace, diff.key, removed.as_ref(), added.as_ref());
-        parts.push(format!("line {}: {}", hunk.new.start + 1, view.summary));
-    }
+    let listed = hunks.iter().take(MAX_HUNKS);
+    let mut parts: Vec<_> = listed.map(|hunk| format!("line {}", hunk.new.start + 1)).collect();
     if hunks.len() > MAX_HUNKS {
         parts.push(format!("and {} more", hunks.len() - MAX_HUNKS));
     }
-    (!parts.is_empty()).then(|| parts.join("; "))
+    (!parts.is_empty()).then(|| format!("changed at {}", parts.join(", ")))
 }
 
 #[cfg(test)]
 mod tests {
+    use confman_api::effective_change::EffectiveValue;
     use confman_core::ids::{ConfigKey, NamespacePath};
+    use confman_core::value::ConfigValue;
 
     use super::*;
 
     #[test]
     fn two_edits_far_apart_are_named_unless_secret() {
         let key = ConfigKey::parse("app.conf").expect("a key");
-        let named = r#"line 1: "a" → "b"; line 2100: "a" → "b""#;
+        let named = "changed at line 1, line 2100";
         for (is_secret, expected) in [(false, Some(named)), (true, None)] {
             let [before, after] = ["a", "b"].map(|edge| {
                 Some(EffectiveValue {

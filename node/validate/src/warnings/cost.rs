@@ -17,7 +17,7 @@ use super::lists::written_list;
 use super::rendering::can_render_value;
 use super::spellings::added_members;
 use super::standby::may_disarm;
-use super::syntax::invalid_syntax_warning;
+use super::syntax::{invalid_syntax_warning, merge_remains_warning};
 use super::{ComparedValue, WrittenValue, type_change_warning};
 
 const MAX_VALUE_BYTES: usize = 4 << 10;
@@ -124,6 +124,7 @@ impl Validator {
         depends_on_history
             || type_change_warning(change.key, old, ComparedValue { value, origin: None }, false).is_some()
             || invalid_syntax_warning(&put, None, true, false).is_some()
+            || merge_remains_warning(&put, None, false).is_some()
             || invalid_reference_warning(change.key, value).is_some()
             || !own.is_some_and(|own| can_render_value(own, &put))
             || !self

@@ -1,6 +1,6 @@
 //! Warns about a value that its program could not parse. The key's extension or a schema gives the format.
 
-use confman_core::value::ValueType;
+use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
 use confman_formats::content::{ContentType, find_unportable};
 use confman_formats::spring::find_repeated_property;
@@ -19,38 +19,63 @@ struct Problem {
     detail: String,
 }
 
+impl Problem {
+    fn into_warning(self, put: &WrittenValue<'_>, is_secret: bool) -> Warning {
+        let Self { summary, detail } = self;
+        let message = if is_secret {
+            summary
+        } else {
+            format!("{summary}: {detail}")
+        };
+        Warning::new(Warning::INVALID_SYNTAX, put.key, message)
+    }
+}
+
+fn is_readable_file(value: &ConfigValue) -> bool {
+    [ValueType::String, ValueType::Json, ValueType::Binary].contains(&value.value_type()) && !value.is_encrypted()
+}
+
 pub(super) fn invalid_syntax_warning(
     put: &WrittenValue<'_>,
     schemas: Option<&SchemaSet>,
     checks_portability: bool,
     is_secret: bool,
 ) -> Option<Warning> {
-    let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
-    if !is_file || put.value.is_encrypted() {
+    if !is_readable_file(&put.value) {
         return None;
     }
     let schemas = schemas.filter(|_| checks_portability);
-    let Problem { summary, detail } =
-        check_by_extension(put.key.as_str(), put.value.canonical_bytes(), checks_portability)
-            .or_else(|| check_by_schema(put, schemas?))
-            .or_else(|| checks_portability.then_some(put).and_then(check_merge_remains))?;
-    let message = if is_secret {
-        summary
-    } else {
-        format!("{summary}: {detail}")
-    };
-    Some(Warning::new(Warning::INVALID_SYNTAX, put.key, message))
+    check_by_extension(put.key.as_str(), put.value.canonical_bytes(), checks_portability)
+        .or_else(|| check_by_schema(put, schemas?))
+        .map(|problem| problem.into_warning(put, is_secret))
 }
 
-/// Finds what a merge can leave in a text that still parses, or that has no parser.
-fn check_merge_remains(put: &WrittenValue<'_>) -> Option<Problem> {
-    let (name, bytes) = (put.key.as_str(), put.value.canonical_bytes());
-    if let Some(line) = find_conflict(bytes) {
-        return Some(Problem {
-            summary: "the value has merge conflict markers".to_owned(),
-            detail: format!("line {line}: resolve the conflict, and remove its markers"),
-        });
+/// Finds what a merge can leave in a text that still parses, or that has no parser. A kind of problem that the `old`
+/// value has too is left out, so that such a file can still be edited.
+pub(super) fn merge_remains_warning(
+    put: &WrittenValue<'_>,
+    old: Option<&ConfigValue>,
+    is_secret: bool,
+) -> Option<Warning> {
+    if !is_readable_file(&put.value) {
+        return None;
     }
+    let (name, new) = (put.key.as_str(), put.value.canonical_bytes());
+    let old = old.map(ConfigValue::canonical_bytes).unwrap_or_default();
+    check_markers(new)
+        .filter(|_| check_markers(old).is_none())
+        .or_else(|| check_repeats(name, new).filter(|_| check_repeats(name, old).is_none()))
+        .map(|problem| problem.into_warning(put, is_secret))
+}
+
+fn check_markers(bytes: &[u8]) -> Option<Problem> {
+    find_conflict(bytes).map(|line| Problem {
+        summary: "the value has merge conflict markers".to_owned(),
+        detail: format!("line {line}: resolve the conflict, and remove its markers"),
+    })
+}
+
+fn check_repeats(name: &str, bytes: &[u8]) -> Option<Problem> {
     name.rsplit_once('.')
         .filter(|(_, extension)| extension.eq_ignore_ascii_case("properties"))?;
     let (first, second) = large_work::run(bytes.len(), || find_repeated_property(name, bytes))?;

@@ -32,6 +32,7 @@ use crate::http::served::Served;
 use crate::validate::Gate;
 
 const PROMOTE_OTHERS: &str = "edit that key in the target, and promote any others by name";
+const DROPPED: &str = "taken back since: the source no longer has all of this change";
 
 /// What there is to promote, or else why there is nothing.
 type Source = Result<PromotionSourceView, String>;
@@ -152,6 +153,7 @@ fn of_request(
         reason: request.reason().map(str::to_owned),
         ..PromotionSourceView::default()
     };
+    let mut has_dropped = false;
     for change in changes {
         let key = change.key;
         let Some(edit) = edit_of(gate, &request, &change)? else {
@@ -159,13 +161,20 @@ fn of_request(
                 "what publish request {id} did to {key} is no longer stored; promote the key's current value"
             )));
         };
-        if !edit.sensitive && !gate.view.has(Feature::RecordedReverts)? && legacy_is_dropped(gate, &request, &change)? {
+        let is_gone = !edit.sensitive && is_partly_dropped(gate, &request, &change)?;
+        // Before cluster version 7 no revert is recorded, so whatever looks like one stops the promotion.
+        if is_gone && !gate.view.has(Feature::RecordedReverts)? {
             return Ok(Err(format!(
                 "{key} no longer has all of publish request {id}; {PROMOTE_OTHERS}"
             )));
         }
         source.edits.push(edit);
-        if let Some(delivery) = delivery.clone() {
+        let dropped = is_gone.then(|| DeliveryView {
+            message: DROPPED.to_owned(),
+            ..delivery::plain(DeliveryState::Replaced)
+        });
+        has_dropped |= is_gone;
+        if let Some(delivery) = dropped.or_else(|| delivery.clone()) {
             source.progress.push(KeyProgressView {
                 key: key.clone(),
                 delivery,
@@ -173,6 +182,9 @@ fn of_request(
         }
     }
     source.summary = summarize(&source.progress);
+    if has_dropped {
+        source.summary = format!("{}, {DROPPED}", source.summary);
+    }
     Ok(Ok(source))
 }
 
@@ -191,8 +203,8 @@ fn refusal(request: &PublishRequest, delivery: Option<&DeliveryView>) -> Option<
     }
 }
 
-/// Before cluster version 7 no revert is recorded, so any place that is as before `change` again stops its promotion.
-fn legacy_is_dropped(
+/// Returns whether any place is as before `change` again, as after a rollback or a revert that left no record.
+fn is_partly_dropped(
     gate: &Gate<'_, '_>,
     request: &PublishRequest,
     change: &RequestedChange<'_>,
@@ -200,7 +212,11 @@ fn legacy_is_dropped(
     let (view, namespace, key) = (gate.view, &request.namespace, change.key);
     let mut history = History::new(view);
     let top = history.top(namespace, key)?;
-    let own = history.permanent_up_to(namespace, key, top.number)?;
+    let own = if view.has(Feature::RecordedReverts)? {
+        history.last_good_at(namespace, key, top.number)?
+    } else {
+        history.permanent_up_to(namespace, key, top.number)?
+    };
     if Some(own.index) <= request.published_index() {
         return Ok(false);
     }

@@ -1,6 +1,6 @@
 //! Finds the later changes that have values or lines of a request, and so keep them when it is aborted or undone.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use confman_api::delivery::{ActionView, CarrierView};
 use confman_core::access::Action;
@@ -9,8 +9,9 @@ use confman_core::places::{Edits, Fate, Place};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
+use confman_core::text::is_file;
 use confman_core::unsettled::{History, Layer};
-use confman_core::value::ConfigValue;
+use confman_core::value::{ConfigValue, ValueType};
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 
 use super::actions::ActionFinder;
@@ -85,6 +86,7 @@ pub(super) fn find(
         request,
         index,
         found: Vec::new(),
+        edited: Vec::new(),
     };
     for change in request.effective_changes().take(MAX_LOOKUPS.div_ceil(namespaces.len())) {
         if search.found.len() >= MAX_CARRIERS {
@@ -98,6 +100,9 @@ pub(super) fn find(
         }
     }
     search.add_requests(&later_requests)?;
+    if is_taken_back {
+        search.add_edited();
+    }
     Ok(search.found)
 }
 
@@ -124,11 +129,11 @@ fn requests_after(
     Ok(page.items)
 }
 
-fn kept_places(edits: &Edits, value: &ConfigValue) -> BTreeSet<Place> {
+/// Returns the highest fate in `value` among the places that are closer to `edits` than they were `earlier`.
+fn new_fate(edits: &Edits, value: &ConfigValue, earlier: &BTreeMap<Place, Fate>) -> Fate {
     let fates = edits.fates_in(Some(value)).into_iter();
-    fates
-        .filter_map(|(place, fate)| (fate == Fate::Kept).then_some(place))
-        .collect()
+    let closer = fates.filter(|(place, fate)| earlier.get(place) < Some(fate));
+    closer.map(|(_, fate)| fate).max().unwrap_or(Fate::Dropped)
 }
 
 struct Search<'a, 'v> {
@@ -139,6 +144,8 @@ struct Search<'a, 'v> {
     /// The log index at which `request` was published.
     index: u64,
     found: Vec<CarrierView>,
+    /// The later changes that edited a place of the request again.
+    edited: Vec<(String, NamespacePath, ConfigKey)>,
 }
 
 impl Search<'_, '_> {
@@ -154,12 +161,12 @@ impl Search<'_, '_> {
         }
         let key = change.key;
         let edits = self.edits_of(change)?;
-        let mut had_before = BTreeSet::new();
+        let mut had_before = BTreeMap::new();
         if *namespace != self.request.namespace
             && let Some(edits) = &edits
             && let Some(own) = self.earlier_override(namespace, key)?
         {
-            had_before = kept_places(edits, &own);
+            had_before.extend(edits.fates_in(Some(&own)));
         }
         for layer in layers {
             let id = layer
@@ -173,15 +180,17 @@ impl Search<'_, '_> {
                 continue;
             };
             match edits.as_ref().filter(|_| !self.gate.is_secret(&version)) {
-                Some(edits)
-                    if version
-                        .value
-                        .as_ref()
-                        .is_some_and(|value| !kept_places(edits, value).is_subset(&had_before)) =>
-                {
-                    let action = self.way_back(namespace, layer)?;
-                    self.add(id, namespace, key, "keeps all or part of it", action);
-                }
+                Some(edits) if let Some(value) = &version.value => match new_fate(edits, value, &had_before) {
+                    Fate::Kept => {
+                        let action = self.way_back(namespace, layer)?;
+                        self.add(id, namespace, key, "keeps all or part of it", action);
+                    }
+                    // Another scalar replaces the request's altogether.
+                    Fate::Edited if value.value_type() == ValueType::Json || is_file(value.canonical_bytes()) => {
+                        self.edited.push((id, namespace.clone(), key.clone()));
+                    }
+                    Fate::Edited | Fate::Dropped => {}
+                },
                 None if *namespace == self.request.namespace => {
                     self.add(
                         id,
@@ -195,6 +204,16 @@ impl Search<'_, '_> {
             }
         }
         Ok(())
+    }
+
+    /// Comes last, so that an edit never displaces a carrier. It offers no way back, because the edit may be the fix.
+    fn add_edited(&mut self) {
+        let what = "edits the same settings, which does not stop it; check that it keeps nothing unwanted";
+        for (id, namespace, key) in std::mem::take(&mut self.edited) {
+            if self.has_room_for(&id) {
+                self.add(id, &namespace, &key, what, None);
+            }
+        }
     }
 
     /// Adds the open requests that carry the request, and the published ones that list one of its values.

@@ -17,6 +17,7 @@ use crate::validate::Gate;
 const MAX_REVISIONS: usize = 8;
 /// Keeps a warning within the length of a message.
 const PLACES_PER_WARNING: usize = 8;
+const MAX_NAME_BYTES: usize = 100;
 
 /// Returns the request that `request` takes back. A revert that is amended or resubmitted remains one.
 pub(super) fn target_of(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Option<RequestId>, ReadError> {
@@ -36,7 +37,7 @@ pub(super) fn target_of(view: &SnapshotView<'_>, request: &PublishRequest) -> Re
     Ok(target)
 }
 
-/// Finds a revert of `request` in one of `keys` that is permanent, and was neither undone nor reverted in turn.
+/// Finds a revert of `request` in one of `keys` that is permanent, and has not failed, been undone or been reverted.
 pub(in crate::http::routes) fn find_revert<'k>(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -49,7 +50,7 @@ pub(in crate::http::routes) fn find_revert<'k>(
         let mut taken_back = BTreeSet::<RequestId>::new();
         let mut number = view.entry(namespace, key)?.map_or(0, |entry| entry.last_version);
         while number > 0 {
-            let layer = history.permanent_up_to(namespace, key, number)?;
+            let layer = history.last_good_at(namespace, key, number)?;
             if Some(layer.index) <= request.published_index() {
                 break;
             }
@@ -125,8 +126,9 @@ fn describe(key: &ConfigKey, id: &RequestId, fates: &[(Place, Fate)]) -> Vec<War
     let mut warnings = Vec::new();
     for (wanted, how) in [(Fate::Kept, "as changed by"), (Fate::Edited, "as edited since")] {
         let places = fates.iter().filter(|(_, fate)| *fate == wanted);
-        let names: Vec<_> = places.map(|(place, _)| place.to_string()).collect();
-        for names in names.chunks(PLACES_PER_WARNING).take(Warning::MAX_LISTED + 1) {
+        let listed = places.take(PLACES_PER_WARNING * (Warning::MAX_LISTED + 1));
+        let names: Vec<_> = listed.map(|(place, _)| short_name(place)).collect();
+        for names in names.chunks(PLACES_PER_WARNING) {
             let names = names.join(", ");
             let what = if names.is_empty() { "the value" } else { &names };
             let message = format!("this revert leaves {what} {how} request {id}; amend it if that must go too");
@@ -134,6 +136,15 @@ fn describe(key: &ConfigKey, id: &RequestId, fates: &[(Place, Fate)]) -> Vec<War
         }
     }
     warnings
+}
+
+/// Keeps the end of a long path, which tells the settings of one block apart.
+fn short_name(place: &Place) -> String {
+    let name = place.to_string();
+    match name.floor_char_boundary(name.len().saturating_sub(MAX_NAME_BYTES)) {
+        0 => name,
+        start => format!("…{}", &name[start..]),
+    }
 }
 
 /// Appends `leftovers`, within the limit on warnings.

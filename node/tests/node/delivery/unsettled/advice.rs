@@ -464,3 +464,18 @@ async fn request_names_only_the_unfinished_change_that_it_replaces() {
     let names = |request: &Value| message.split(' ').any(|word| request["id"] == word);
     assert!(names(&second_fix) && !names(&first_fix), "{message}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn abort_names_later_edit_of_its_setting_without_stopping_it() {
+    let text = |hosts: &str| json!({"app.properties": format!("db.hosts={hosts}\nport=1\n")});
+    let object = |hosts: &str| json!({"db": {"hosts": hosts}});
+    for values in [text, object] {
+        let site = Site::staged(values("a"), json!({})).await;
+        let bad = in_canary(&site, changes(values("a,bad"))).await;
+        let later = site.publish(PARENT, values("a,bad,c")).await;
+        let aborted = site.try_decide(PARENT, "abort", &bad).await.expect("it is aborted");
+        assert_eq!(aborted["carriers"][0]["request"], later["id"]);
+        site.deliver_all(PARENT).await;
+        assert_served(&site, values("a,bad,c")).await;
+    }
+}

@@ -171,8 +171,23 @@ async fn repeated_property_and_conflict_markers_are_invalid() {
 async fn key_that_differs_only_by_punctuation_warns() {
     let site = Site::new(json!({}), json!({})).await;
     site.publish(PARENT, json!({"db.url": "a"})).await;
-    assert_warns(
-        &site.open(PARENT, changes(json!({"db@url": "b"}))).await,
-        "OtherSpelling",
-    );
+    // A key that collides in the dotenv view gets only the warning about that.
+    for (key, code) in [("DB@URL", "OtherSpelling"), ("db@url", "NotRenderable")] {
+        assert_warns_of(&site.open(PARENT, changes(json!({key: "b"}))).await, code, "db.url");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn file_that_already_has_merge_remains_can_be_edited() {
+    for remains in ["a=1\na=2", "<<<<<<< ours"] {
+        let values = |port: u16| json!({"app.properties": format!("{remains}\nport={port}\n")});
+        let site = Site::with_values(values(1)).await;
+        let strict = json!({"workflow": {"warnings": "deny"}});
+        site.govern(PROD, strict).await.expect("the rule applies");
+        assert_eq!(warnings(&site.open(PARENT, changes(values(2))).await), [""; 0]);
+        site.tree
+            .dry_run(&site.paths[PROD], changes(values(2)))
+            .await
+            .assert_status(200);
+    }
 }

@@ -201,3 +201,20 @@ async fn fix_is_promoted_whole_onto_last_good_values() {
     let planned = plan(&staging.tree, &fix, &prod.tree.parent).await;
     assert_eq!(field_values(&planned["changes"], "key"), ["host", "pool"], "{planned}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn aborted_revert_does_not_count_and_an_unrecorded_one_is_named() {
+    let site = Site::staged(json!({"pool": 1}), json!({})).await;
+    let request = site.publish_and_deliver(PARENT, changes(json!({"pool": 2}))).await;
+    let revert = site.publish_body(PARENT, json!({"reverts": request["id"]})).await;
+    site.decide(PARENT, "abort", &revert).await;
+    source(&site.tree, &request).await.assert_status(200);
+    assert!(!source(&site.tree, &request).await.text.contains("no longer has"));
+
+    let tree = Tree::parent(json!({})).await;
+    tree.publish(&tree.parent, json!({"pool": 1})).await;
+    let request = tree.publish(&tree.parent, json!({"pool": 2})).await;
+    tree.publish(&tree.parent, json!({"pool": 1})).await;
+    let found = source(&tree, &request).await.json();
+    assert!(found["summary"].to_string().contains("no longer has"), "{found}");
+}
