@@ -36,12 +36,15 @@ impl<'a> ValueEdit<'a> {
             let merged = merge(Some(self.before), self.after, target)?;
             return merged.conflicts.is_empty().then_some(merged.value);
         }
+        let outline = Outline::of(self.key, Some(target));
+        if !self.edits.has_same_blocks_in(&outline) {
+            return None;
+        }
         let missing = self.missing_in(target);
         if !self.places_in(target, |fate| fate == Fate::Edited).is_subset(&missing) {
             return None;
         }
         // A target that lacks a removed place may have the same line in another block.
-        let outline = Outline::of(self.key, Some(target));
         if missing.is_empty() && self.edits.places().any(|place| !outline.lines_of(place).is_empty()) {
             return Some(target.clone());
         }
@@ -69,7 +72,7 @@ impl<'a> ValueEdit<'a> {
         let text = merged.value.json_string()?;
         let mut places = self.missing_in(current);
         places.extend(self.places_in(current, |fate| fate == Fate::Edited));
-        if !merged.conflicts.is_empty() {
+        if !merged.conflicts.is_empty() && self.edits.has_same_blocks_in(&Outline::of(self.key, Some(current))) {
             // Nobody would look for a misplaced line outside the markers.
             let unmarked = ConfigValue::from_text(&markers::take_ours(&text)).ok()?;
             if self.differs_only_at(&places, current, &unmarked) {

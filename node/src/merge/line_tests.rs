@@ -119,3 +119,29 @@ fn list_that_has_half_of_a_change_gets_the_rest() {
     let promoted = ValueEdit::new(&key(), &before, &after).apply_to(&target);
     assert_eq!(promoted, Some(text("a\nb\nown\nc\nd\ne\n")));
 }
+
+#[test]
+fn unnamed_item_is_promoted_only_into_the_same_one() {
+    for template in [
+        "routes:\n- prefix: PATH\n  port: 80\n  auth: true\n- prefix: /shop\n  port: OWN\n",
+        "routes:\n- prefix: PATH\n  port: 80\n  auth: true\nlog: info\npool: OWN\n",
+        "server {\n  root PATH;\n  listen 80;\n  auth true;\n}\nworkers OWN;\n",
+        "server {\n  root PATH;\n  listen 80;\n  auth true;\n}\nserver {\n  listen OWN;\n}\n",
+    ] {
+        let file = |path: &str, auth: &str, own: &str| {
+            text(&template.replace("PATH", path).replace("true", auth).replace("OWN", own))
+        };
+        let (key, before, after) = (key(), file("/preview", "true", "1"), file("/preview", "false", "1"));
+        let edit = ValueEdit::new(&key, &before, &after);
+        assert_eq!(edit.apply_to(&file("/admin", "true", "1")), None, "{template}");
+        let promoted = edit.apply_to(&file("/preview", "true", "2"));
+        assert_eq!(promoted, Some(file("/preview", "false", "2")), "{template}");
+
+        // A conflict elsewhere must not leave the edit outside the markers.
+        let (wider, admin) = (file("/preview", "false", "3"), file("/admin", "true", "2"));
+        let marked = ValueEdit::new(&key, &before, &wider)
+            .mark_conflicts(&admin)
+            .expect("a file");
+        assert_eq!(text(&super::markers::take_ours(&marked)), admin);
+    }
+}

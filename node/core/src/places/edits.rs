@@ -1,5 +1,6 @@
 //! Finds the places that a change has edited.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::fate::{self, Fate};
@@ -78,6 +79,21 @@ impl Edits {
     pub fn fate_in(&self, later: Option<&ConfigValue>) -> Fate {
         let fates = self.fates_in(later).into_iter().map(|(_, fate)| fate);
         fates.max().unwrap_or(Fate::Dropped)
+    }
+
+    /// Returns whether the places mean the same in `target`. An item or block without a name is the same one only if its
+    /// other settings are as they were before the change.
+    pub fn has_same_blocks_in(&self, target: &Outline) -> bool {
+        let sides = [&*self.before, target];
+        let blocks_of = |place: &Place| sides.map(|side| side.unnamed_block_of(place).map(Place::id));
+        let blocks: BTreeSet<_> = self.places().flat_map(blocks_of).flatten().collect();
+        let own: BTreeSet<_> = self.places().collect();
+        let differing = edited_places(&self.before, target);
+        let others = differing.iter().filter(|place| !own.contains(place));
+        !others
+            .flat_map(blocks_of)
+            .flatten()
+            .any(|block| blocks.contains(&block))
     }
 
     /// Leaves out the places that the change left as `other` has them.

@@ -42,6 +42,8 @@ pub(super) struct Content {
     pub(super) is_block: bool,
     /// True within a block that only its position tells from its siblings.
     pub(super) is_positional: bool,
+    /// The outermost item or block around it that no name identifies, even if it is the only one.
+    unnamed_block: Option<Place>,
     pub(super) lines: BTreeSet<usize>,
 }
 
@@ -50,8 +52,17 @@ static NOTHING: Content = Content {
     order: Vec::new(),
     is_block: false,
     is_positional: false,
+    unnamed_block: None,
     lines: BTreeSet::new(),
 };
+
+/// Where a node stands, in the terms of [`Content`].
+#[derive(Default)]
+struct Location {
+    place: Place,
+    is_positional: bool,
+    unnamed_block: Option<Place>,
+}
 
 /// How far a value can be compared.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -132,6 +143,16 @@ impl Outline {
         place.parent().is_none_or(|block| self.has(block))
     }
 
+    /// Returns the outermost unnamed item or block that has `place`, or would get it.
+    pub(super) fn unnamed_block_of(&self, mut place: &Place) -> Option<&Place> {
+        while !self.has(place) {
+            // The path of `server[1]` extends that of `server`, which is its sibling.
+            let kind = place.kind();
+            place = place.parent().filter(|parent| parent.kind() != kind)?;
+        }
+        self.at(place).unnamed_block.as_ref()
+    }
+
     fn of_scalar(text: String) -> Self {
         let content = Content {
             values: vec![text],
@@ -155,27 +176,31 @@ impl Outline {
         };
         outline.comments.sort();
         outline.contents.entry(Place::default()).or_default().is_block = places.len() > 1;
-        for (node, (place, is_positional)) in tree.nodes.into_iter().zip(&places).skip(1) {
+        for (node, location) in tree.nodes.into_iter().zip(&places).skip(1) {
             if is_ordered(&node) {
-                let block = outline.contents.entry(places[node.parent].0.clone()).or_default();
-                block.order.push(place.id().join(&node.value));
-                block.lines.extend(node.lines.clone());
+                let block = outline.contents.entry(places[node.parent].place.clone()).or_default();
+                block.order.push(location.place.id().join(&node.value));
+                block.lines.extend(&node.lines);
             }
-            outline.add(node, place, *is_positional);
+            outline.add(node, location);
         }
         outline
     }
 
-    fn add(&mut self, node: Node, place: &Place, is_positional: bool) {
+    fn add(&mut self, node: Node, location: &Location) {
+        let place = &location.place;
         let content = self.contents.entry(place.clone()).or_default();
         content.is_block |= node.has_children;
-        content.is_positional |= is_positional;
+        content.is_positional |= location.is_positional;
+        if content.unnamed_block.is_none() {
+            content.unnamed_block.clone_from(&location.unnamed_block);
+        }
         if matches!(node.label, Label::Document) && node.value.is_empty() {
             return;
         }
-        content.lines.extend(node.lines.clone());
+        content.lines.extend(&node.lines);
         if node.has_children && node.value.is_empty() {
-            self.headings_by_line.insert(*node.lines.start(), place.clone());
+            self.headings_by_line.insert(node.lines[0], place.clone());
             return;
         }
         // Of a setting that is given twice, the last one usually wins.
@@ -205,12 +230,12 @@ fn is_ordered(node: &Node) -> bool {
 }
 
 /// Returns the place of each node, and whether that depends on a position.
-fn find_places(nodes: &[Node]) -> Vec<(Place, bool)> {
+fn find_places(nodes: &[Node]) -> Vec<Location> {
     let names = find_names(nodes);
-    let mut places = vec![(Place::default(), false)];
+    let mut places = vec![Location::default()];
     let mut namesakes = BTreeMap::<(PathId, bool), Vec<usize>>::new();
     for (index, node) in nodes.iter().enumerate().skip(1) {
-        let parent = &places[node.parent].0;
+        let parent = &places[node.parent].place;
         let mut place = match &node.label {
             Label::Member(name) => parent.child(".", name),
             Label::Directive(heading) if node.has_children => parent.block(heading),
@@ -229,15 +254,31 @@ fn find_places(nodes: &[Node]) -> Vec<(Place, bool)> {
             }
             earlier.push(index);
         }
-        places.push((place, false));
+        places.push(Location {
+            place,
+            ..Location::default()
+        });
     }
     for index in namesakes.into_values().filter(|group| group.len() > 1).flatten() {
-        places[index].1 = true;
+        places[index].is_positional = true;
     }
     for (index, node) in nodes.iter().enumerate() {
-        places[index].1 |= places[node.parent].1;
+        places[index].is_positional |= places[node.parent].is_positional;
+        let is_unnamed = places[index].is_positional || (needs_name(node) && !names.contains_key(&index));
+        let own = is_unnamed.then_some(&places[index].place);
+        let outermost = places[node.parent].unnamed_block.as_ref().or(own).cloned();
+        places[index].unnamed_block = outermost;
     }
     places
+}
+
+/// Returns whether `node` is an item or block whose heading does not say which one it is.
+fn needs_name(node: &Node) -> bool {
+    match &node.label {
+        Label::Item => node.has_children,
+        Label::Directive(heading) => node.has_children && BLOCK_NAMES.iter().any(|it| it.0 == heading),
+        Label::Member(_) | Label::Document => false,
+    }
 }
 
 /// Finds the items, blocks and documents that have a name, each with the rank of the setting that gives it.

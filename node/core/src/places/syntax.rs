@@ -7,8 +7,6 @@ mod sections;
 mod words;
 mod xml;
 
-use std::ops::RangeInclusive;
-
 use self::words::{assignment, directive, scalar, split_comment};
 
 /// How many levels of files within files are read, as in a YAML block scalar.
@@ -32,7 +30,8 @@ pub(super) struct Node {
     pub(super) parent: usize,
     pub(super) label: Label,
     pub(super) value: String,
-    pub(super) lines: RangeInclusive<usize>,
+    /// Its first line and those that continue it. Ranges would repeat a long gap for every node around it.
+    pub(super) lines: Vec<usize>,
     pub(super) has_children: bool,
 }
 
@@ -108,20 +107,22 @@ impl Tree {
             parent,
             label,
             value: value.to_owned(),
-            lines: line..=line,
+            lines: vec![line],
             has_children: false,
         });
         self.nodes.len() - 1
     }
 
-    /// Adds `text` to the value of `node`, which goes on until `line`.
+    /// Adds `text` to the value of `node`, which goes on in `line`.
     fn append(&mut self, node: usize, text: &str, line: usize) {
         let node = &mut self.nodes[node];
         if !node.value.is_empty() {
             node.value.push(' ');
         }
         node.value.push_str(text);
-        node.lines = *node.lines.start()..=line;
+        if node.lines.last() != Some(&line) {
+            node.lines.push(line);
+        }
     }
 
     /// Gives `node` the value that begins with `first`. Returns how many of the `following` lines belong to it.

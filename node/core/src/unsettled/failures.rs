@@ -1,13 +1,45 @@
 //! Compares values with the failures that a key remembers, whether or not a ledger still lists them.
 
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
 use super::{Carried, History, Layer};
 use crate::cluster_version::Feature;
 use crate::entry::{Version, VersionFailure};
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::places::{Edits, Fate, Outline};
+use crate::places::{Edits, Outline};
 use crate::rollout::HeldChange;
 use crate::state::StateView;
 use crate::value::ConfigValue;
+
+/// How many carriers the search for the last good layer passes one by one. From then on it jumps to the base of each
+/// failure, because it runs while the log is applied. Changing this needs a new cluster version.
+const MAX_CARRIERS: usize = 16;
+
+/// The [edits](History::failed_edits) of one key's failures, by version.
+type KnownEdits = BTreeMap<u64, Option<Edits>>;
+
+/// A value that is compared with failures, and read at most once for all of them.
+struct Candidate<'a> {
+    key: &'a ConfigKey,
+    value: Option<&'a ConfigValue>,
+    outline: OnceCell<Outline>,
+}
+
+impl<'a> Candidate<'a> {
+    const fn new(key: &'a ConfigKey, value: Option<&'a ConfigValue>) -> Self {
+        Self {
+            key,
+            value,
+            outline: OnceCell::new(),
+        }
+    }
+
+    fn carries(&self, edits: &Edits) -> Carried {
+        Carried::of(edits, self.outline.get_or_init(|| Outline::of(self.key, self.value)))
+    }
+}
 
 impl<V: StateView> History<'_, V> {
     /// Returns what the failed version changed, or `None` if that is secret or no longer stored.
@@ -32,6 +64,20 @@ impl<V: StateView> History<'_, V> {
             Some([good, _]) => edits.beyond(&Outline::of(key, good.as_ref())),
             None => edits,
         }))
+    }
+
+    fn failed_edits_once<'k>(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        failure: &VersionFailure,
+        known: &'k mut KnownEdits,
+    ) -> Result<Option<&'k Edits>, V::Error> {
+        let edits = match known.entry(failure.version) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(self.failed_edits(namespace, key, failure)?),
+        };
+        Ok(edits.as_ref())
     }
 
     /// Loads the value that the failed version replaced, and its own.
@@ -68,6 +114,17 @@ impl<V: StateView> History<'_, V> {
         failure: &VersionFailure,
         value: Option<&ConfigValue>,
     ) -> Result<bool, V::Error> {
+        self.keeps_all_of(namespace, failure, &Candidate::new(key, value), &mut KnownEdits::new())
+    }
+
+    fn keeps_all_of(
+        &self,
+        namespace: &NamespacePath,
+        failure: &VersionFailure,
+        candidate: &Candidate<'_>,
+        known: &mut KnownEdits,
+    ) -> Result<bool, V::Error> {
+        let (key, value) = (candidate.key, candidate.value);
         if value.map(ConfigValue::digest) == failure.digest {
             return Ok(true);
         }
@@ -78,8 +135,8 @@ impl<V: StateView> History<'_, V> {
         if failure.are_edits_delivered {
             return Ok(false);
         }
-        let edits = self.failed_edits(namespace, key, failure)?;
-        Ok(edits.is_some_and(|edits| Carried::of(&edits, &Outline::of(key, value)) == Carried::All))
+        let edits = self.failed_edits_once(namespace, key, failure, known)?;
+        Ok(edits.is_some_and(|edits| candidate.carries(edits) == Carried::All))
     }
 
     /// Finds the failure of `layer` itself, or else an earlier one that it repeats or carries.
@@ -89,7 +146,7 @@ impl<V: StateView> History<'_, V> {
         key: &ConfigKey,
         layer: &Layer,
     ) -> Result<Option<VersionFailure>, V::Error> {
-        self.failure_as_of(namespace, key, layer, None)
+        self.failure_as_of(namespace, key, layer, None, &mut KnownEdits::new())
     }
 
     fn failure_as_of(
@@ -98,22 +155,23 @@ impl<V: StateView> History<'_, V> {
         key: &ConfigKey,
         layer: &Layer,
         as_of: Option<u64>,
+        known: &mut KnownEdits,
     ) -> Result<Option<VersionFailure>, V::Error> {
         let outcomes = self.outcomes(namespace, key)?;
         let counts = |failure: &&VersionFailure| {
             failure.version <= layer.original && as_of.is_none_or(|index| failure.index <= Some(index))
         };
         let own = outcomes.failure_of(layer.original).filter(counts);
-        if own.is_some() || layer.is_lost {
+        if own.is_some() || layer.is_lost || !outcomes.all_failures().any(|failure| counts(&failure)) {
             return Ok(own.cloned());
         }
+        let value = self.value(namespace, key, layer.number)?;
+        let candidate = Candidate::new(key, value.as_ref());
         for failure in outcomes.all_failures().rev().filter(counts) {
-            let value = self.value(namespace, key, layer.number)?;
             let has_it = if self.is_built_on(namespace, key, layer, failure)? {
-                self.keeps_part_of(namespace, key, failure, value.as_ref())?
+                self.keeps_part_of(namespace, failure, &candidate, known)?
             } else {
-                outcomes.failures().contains(failure)
-                    && self.repeats_failure(namespace, key, failure, value.as_ref())?
+                outcomes.failures().contains(failure) && self.keeps_all_of(namespace, failure, &candidate, known)?
             };
             if has_it {
                 return Ok(Some(failure.clone()));
@@ -139,20 +197,21 @@ impl<V: StateView> History<'_, V> {
         Ok(stack.is_some_and(|stack| stack.unsettled.iter().any(|(it, _)| it.original == failure.version)))
     }
 
-    /// What cannot be compared is kept, unless `value` is the one that the failed version replaced.
+    /// What cannot be compared is kept, unless `candidate` is the value that the failed version replaced.
     fn keeps_part_of(
         &mut self,
         namespace: &NamespacePath,
-        key: &ConfigKey,
         failure: &VersionFailure,
-        value: Option<&ConfigValue>,
+        candidate: &Candidate<'_>,
+        known: &mut KnownEdits,
     ) -> Result<bool, V::Error> {
+        let (key, value) = (candidate.key, candidate.value);
         let digest = value.map(ConfigValue::digest);
         if digest == failure.digest {
             return Ok(true);
         }
-        Ok(match self.failed_edits(namespace, key, failure)? {
-            Some(edits) => edits.fate_in(value) == Fate::Kept,
+        Ok(match self.failed_edits_once(namespace, key, failure, known)? {
+            Some(edits) => candidate.carries(edits) != Carried::Nothing,
             None => value.is_some() && digest != self.at(namespace, key, failure.base)?.digest,
         })
     }
@@ -175,10 +234,12 @@ impl<V: StateView> History<'_, V> {
     ) -> Result<Layer, V::Error> {
         let last_undo = if as_of.is_some() { base } else { u64::MAX };
         let mut layer = self.permanent_as_of(namespace, key, base, last_undo)?;
-        while let Some(failure) = self.failure_as_of(namespace, key, &layer, as_of)? {
-            let beneath = if failure.version == layer.original {
+        let (mut known, mut carriers) = (KnownEdits::new(), 0);
+        while let Some(failure) = self.failure_as_of(namespace, key, &layer, as_of, &mut known)? {
+            let beneath = if failure.version == layer.original || carriers == MAX_CARRIERS {
                 failure.base
             } else {
+                carriers += 1;
                 layer.original.saturating_sub(1)
             };
             layer = self.permanent_as_of(namespace, key, beneath, last_undo)?;

@@ -230,6 +230,36 @@ fn deep_nesting_needs_no_deep_stack() {
     }
 }
 
+#[test]
+fn continued_value_has_no_lines_of_the_gap() {
+    let openings = (0..100).map(|depth| " ".repeat(depth) + "a:\n");
+    let values = (1..=100).rev().map(|depth| " ".repeat(depth) + "x\n");
+    let file: String = openings.chain(["\n".repeat(50_000)]).chain(values).collect();
+    let outline = Outline::of_text(&key("a.yml"), &file);
+    assert_eq!(outline.place_of_line(1_000), None);
+    assert_eq!(
+        outline.lines_of(outline.place_of_line(1).expect("a place")),
+        [1, 50_200]
+    );
+}
+
+#[test]
+fn adding_a_missing_comma_is_a_fix() {
+    for (before, fixed, fate) in [
+        ("{\"a\": 1,\n\"b\": 1}", "{\"a\": 2,\n\"b\": 1}", Edited),
+        ("{\"a\": 1}", "{\"a\": 1,\n\"b\": 1}", Edited),
+        ("{\"a\": [1]}", "{\"a\": [1],\n\"b\": 1}", Edited),
+        ("[1]", "[1,\n2]", Edited),
+        ("[1, 2]", "[1,\n2]", Dropped),
+    ] {
+        let broken = fixed.replace(',', "");
+        let edits = Edits::between(&key("a.json"), Some(&text(before)), Some(&text(&broken)));
+        assert_eq!(edits.fate_in(Some(&text(fixed))), fate, "{fixed}");
+        assert_eq!(edits.fate_in(Some(&text(&format!("{broken}\n")))), Kept, "{broken}");
+    }
+    check("a.hcl", ["m = {\na = 1\n}", "m = {\na = 1\nb = 1\n}"], &["m.b"], &[]);
+}
+
 proptest! {
     #[test]
     fn any_text_can_be_compared(texts in prop::array::uniform3(r#"[ab é\n\-:=;,#|$/<>{}\[\]"'\\]{0,40}"#)) {

@@ -5,17 +5,23 @@ use super::{Label, Line, Tree};
 
 pub(super) fn read(tree: &mut Tree, node: usize, mut lines: &[Line<'_>]) {
     while let Some((first, following)) = lines.split_first() {
-        lines = &following[read_value(tree, node, *first, following)..];
+        lines = &following[read_brackets(tree, node, *first, following, true)..];
     }
 }
 
 /// Reads until the brackets of `first` are closed. Returns how many of the `following` lines that took.
 pub(super) fn read_value(tree: &mut Tree, node: usize, first: Line<'_>, following: &[Line<'_>]) -> usize {
+    read_brackets(tree, node, first, following, false)
+}
+
+fn read_brackets(tree: &mut Tree, node: usize, first: Line<'_>, following: &[Line<'_>], needs_commas: bool) -> usize {
     let mut reader = Reader {
         tree,
         root: node,
         open: Vec::new(),
         named: Some(node),
+        needs_commas,
+        unfinished: None,
     };
     reader.read_line(first);
     let mut taken = 0;
@@ -33,6 +39,10 @@ struct Reader<'t> {
     open: Vec<(usize, char)>,
     /// The node that awaits its value.
     named: Option<usize>,
+    /// True for JSON. In HCL, a line break separates entries too.
+    needs_commas: bool,
+    /// The last entry, until a comma follows it.
+    unfinished: Option<usize>,
 }
 
 impl Reader<'_> {
@@ -44,7 +54,7 @@ impl Reader<'_> {
             match character {
                 ':' | '=' if self.named.is_none() && matches!(self.open.last(), Some((_, '{'))) => {
                     let label = Label::Member(unquote(text.trim()).to_owned());
-                    self.named = Some(self.tree.add(self.parent(), label, number));
+                    self.named = Some(self.add_entry(label, number));
                 }
                 '{' | '[' => {
                     self.add_scalar(text, number);
@@ -54,7 +64,7 @@ impl Reader<'_> {
                 ',' | '}' | ']' => {
                     self.add_scalar(text, number);
                     self.named = None;
-                    self.open.pop_if(|_| character != ',');
+                    self.unfinished = self.open.pop_if(|_| character != ',').map(|(node, _)| node);
                 }
                 _ => continue,
             }
@@ -68,10 +78,17 @@ impl Reader<'_> {
     }
 
     fn next_node(&mut self, line: usize) -> usize {
-        let parent = self.parent();
-        self.named
-            .take()
-            .unwrap_or_else(|| self.tree.add(parent, Label::Item, line))
+        self.named.take().unwrap_or_else(|| self.add_entry(Label::Item, line))
+    }
+
+    fn add_entry(&mut self, label: Label, line: usize) -> usize {
+        let node = self.tree.add(self.parent(), label, line);
+        // Forgetting a comma is a change, and adding it is the fix. Either neighbour may be the entry that was edited.
+        if let Some(previous) = self.unfinished.take().filter(|_| self.needs_commas) {
+            self.tree.nodes[previous].value.push('\n');
+            self.tree.nodes[node].value.push('\n');
+        }
+        node
     }
 
     fn add_scalar(&mut self, text: &str, line: usize) {
@@ -81,6 +98,7 @@ impl Reader<'_> {
         }
         self.named.take_if(|node| *node == self.root);
         let node = self.next_node(line);
+        self.unfinished = Some(node);
         if text.starts_with('"') && text.contains("\\n") && !text.contains("\\\\n") {
             let content = unquote(text).replace("\\\"", "\"").replace("\\t", "\t");
             let lines: Vec<_> = content.split("\\n").map(|part| (line, part)).collect();
