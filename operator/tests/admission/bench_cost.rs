@@ -55,9 +55,9 @@ async fn time_undo(victims: &[Workload], others: &[Workload], value: &str) -> f6
     let times = crashes.map(async |((victim, canary), position)| {
         sleep(CRASH_SPACING * position).await;
         victim.crash(&canary).await;
-        let crashed = Instant::now();
+        let began = Instant::now();
         victim.wait_undone(value).await;
-        crashed.elapsed().as_secs_f64()
+        began.elapsed().as_secs_f64()
     });
     join_all(times).await.iter().sum::<f64>() / f64::from(CRASHES)
 }
