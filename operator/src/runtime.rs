@@ -19,6 +19,7 @@ pub mod request_queue;
 pub mod service_accounts;
 pub mod signal;
 pub(crate) mod signing;
+pub(crate) mod tenure;
 pub(crate) mod throttle;
 pub mod watches;
 pub use crate::compat::in_runtime::*;

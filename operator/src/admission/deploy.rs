@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use confman_api::deploy::DeployVerdict;
 use confman_crds::ConfigNamespace;
-use confman_translate::adoption::deploys::{Conflicts, Deploy, Deploys, Phase, Stored, Update, list_keys};
-use confman_translate::adoption::{self, IGNORED_ANNOTATION};
+use confman_translate::adoption::deploys::{Conflicts, Deploy, Deploys, Phase, Stored, Update};
+use confman_translate::adoption::{self, IGNORED_ANNOTATION, list_keys};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::PostParams;

@@ -269,7 +269,7 @@ async fn advance(
             .as_ref()
             .is_some_and(|stored| owner.versions.cover(stored))
     {
-        let rest = Rest::new(owner, &observed.state, observation);
+        let rest = Rest::new(&owner.path, &owner.versions, &observed.state, observation);
         resting.set(&owner.object.uid().unwrap_or_default(), Arc::new(rest));
     }
     Ok(if has_moved {

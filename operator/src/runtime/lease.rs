@@ -4,8 +4,6 @@
 //! A holder that cannot renew pauses before another replica may take over. Wall clocks are never compared: a lease has
 //! expired once its record has been unchanged for the lease duration, by the candidate's monotonic clock.
 
-mod tenure;
-
 use std::time::{Duration, Instant};
 
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
@@ -15,9 +13,9 @@ use kube::{Api, Client, Config};
 use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::tenure::Tenure;
 use super::context::request_client;
 use super::signal::sleep_unless_stopped;
+use super::tenure::Tenure;
 
 pub const NAME: &str = "confman-operator";
 const LEASE_DURATION_SECONDS: i32 = 15;

@@ -3,12 +3,12 @@
 //! Admission merges or ignores what deployers change, the operator repairs what admission has missed, and the plugin
 //! submits what was ignored. All that they need to know is kept in the metadata of the `ConfigMap`.
 
-mod baseline;
 #[doc(hidden)]
 pub mod deploys;
 mod edits;
 #[doc(hidden)]
 pub mod moving;
+mod report;
 #[cfg(test)]
 mod tests;
 
@@ -23,10 +23,11 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
 
-pub use self::deploys::report::{DeployPreview, deploy_status, preview_deploy};
+use self::deploys::baseline;
 pub use self::edits::{
     IGNORED_ANNOTATION, IgnoredChange, forget_published_changes, ignored_changes, last_deployed, record_ignored_changes,
 };
+pub use self::report::{DeployPreview, deploy_status, list_keys, preview_deploy};
 
 /// Selects the `ConfigMap`s whose updates admission sees.
 const ADOPTED_LABEL: &str = "confman.io/adopted";

@@ -1,3 +1,5 @@
+//! Tests of the line merge.
+
 use proptest::collection::vec;
 use proptest::test_runner::{Config, RngSeed};
 use proptest::{prop_assert_eq, proptest};

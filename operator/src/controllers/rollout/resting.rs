@@ -23,7 +23,6 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 
 use super::IDLE_POLL_INTERVAL;
-use super::observe::RolloutOwner;
 use crate::names::ClusterNames;
 use crate::runtime::connect;
 use crate::runtime::context::Context;
@@ -82,10 +81,15 @@ pub(super) struct Rest {
 }
 
 impl Rest {
-    pub(super) fn new(owner: &RolloutOwner<'_>, state: &RolloutState, observation: RolloutObservation) -> Self {
+    pub(super) fn new(
+        path: &NamespacePath,
+        versions: &Versions,
+        state: &RolloutState,
+        observation: RolloutObservation,
+    ) -> Self {
         Self {
-            path: owner.path.clone(),
-            versions: owner.versions.0.lock().clone(),
+            path: path.clone(),
+            versions: versions.0.lock().clone(),
             revisions: (state.view.revision, state.content_revision),
             observation,
         }

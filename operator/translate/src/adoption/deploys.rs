@@ -5,10 +5,10 @@
 //!
 //! Admission and the operator share this module. It is not part of the crate's stable interface.
 
+pub(super) mod baseline;
 mod encoding;
 pub(super) mod files;
 mod manifest;
-pub(super) mod report;
 #[cfg(test)]
 mod tests;
 
@@ -25,7 +25,6 @@ pub(super) use self::encoding::{DEPLOYS_ANNOTATION, restore_helm_annotation};
 pub use self::files::Content;
 use self::files::{Edit, Files, KnownFiles, Winner, edit_between, hex_prefix, join};
 pub use self::manifest::Update;
-pub use self::report::list_keys;
 
 pub(super) const ID_CHARS: usize = 12;
 /// Beyond this, two unrecorded deploys become one.

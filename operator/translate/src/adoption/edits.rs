@@ -7,8 +7,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::baseline::short_digest;
 use super::deploys::Deploys;
+use super::deploys::baseline::short_digest;
 use super::deploys::files::{Edit, Winner, edit_between, set_file};
 use super::{annotation, entries};
 

@@ -25,7 +25,6 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
 pub(super) use self::deploys::is_deployed;
-pub(super) use self::transfer::Origin;
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;

@@ -1,5 +1,7 @@
 //! Reads what `onboard` plans from.
 
+pub(super) mod origin;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::access::Role;
@@ -17,7 +19,7 @@ use kube::api::{DynamicObject, ListParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::Value;
 
-use super::adopt::Origin;
+use self::origin::Origin;
 use super::bindings;
 use super::consumers::{Consumers, WORKLOAD_KINDS};
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer, WorkloadName, cluster_of, parse_name};

@@ -11,9 +11,9 @@ use flate2::read::{GzDecoder, GzEncoder};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
-use super::Deploys;
 use super::files::{Edit, FileId, Files, content_of};
-use crate::adoption::{LAST_APPLIED_ANNOTATION, annotation, baseline};
+use super::{Deploys, baseline};
+use crate::adoption::{LAST_APPLIED_ANNOTATION, annotation};
 
 /// JSON, compressed with gzip and encoded in base64.
 pub(in crate::adoption) const DEPLOYS_ANNOTATION: &str = "confman.io/deploys";

@@ -18,7 +18,7 @@ const EDITORS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
 pub struct Update {
     pub(in crate::adoption) manifest: Files,
     /// What it does to the content, if it has no manifest.
-    pub(super) hand_edit: Option<Edit>,
+    pub(in crate::adoption) hand_edit: Option<Edit>,
     /// Whether its manifest is that of the newest deploy.
     pub is_repeat: bool,
     /// Whether the deployer says which keys its manifest has. Otherwise a key that it has left alone looks like one that it sets.

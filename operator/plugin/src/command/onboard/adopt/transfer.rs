@@ -8,7 +8,6 @@
 //! 4. The workload opts in to the new path, which gets the origin's stages.
 
 mod checks;
-mod origin;
 mod values;
 
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, ReaderRollout, WorkloadRef};
@@ -17,12 +16,11 @@ use confman_translate::adoption::{self, NEXT_OWNER_ANNOTATION};
 use kube::ResourceExt as _;
 use serde_json::json;
 
-pub(in crate::command::onboard) use self::origin::Origin;
-use self::origin::Record;
 use super::access;
 use crate::command::onboard::config_namespace;
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
+use crate::command::onboard::observe::origin::{Origin, Record};
 use crate::command::onboard::plan::Plan;
 use crate::command::onboard::workload::Workload;
 use crate::command::onboard::write::Write;

@@ -6,9 +6,9 @@ use confman_translate::adoption::moving::MOVE_ANNOTATION;
 use confman_translate::{adoption, pod_template};
 use kube::ResourceExt as _;
 
-use super::origin::{Origin, Record};
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
+use crate::command::onboard::observe::origin::{Origin, Record};
 use crate::command::onboard::workload::Workload;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;

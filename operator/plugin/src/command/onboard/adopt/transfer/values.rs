@@ -5,12 +5,12 @@ use confman_crds::{KeyChange, NamespaceRef, PublishRequest, PublishRequestSpec};
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::origin::{Origin, Stored};
 use crate::change::value::to_spec_field;
 use crate::client::nodes::parse_value;
 use crate::command::onboard::adopt::capacity::Size;
 use crate::command::onboard::adopt::first_values::split;
 use crate::command::onboard::input::Input;
+use crate::command::onboard::observe::origin::{Origin, Stored};
 use crate::command::onboard::plan::Plan;
 use crate::command::onboard::write::Write;
 use crate::failure::{Failure, FailureKind};

@@ -23,39 +23,39 @@ use crate::{projection, standby};
 /// What the last steps of a move need, and the origin no longer has by then.
 #[derive(PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Record {
-    pub(super) from: String,
+pub(in crate::command::onboard) struct Record {
+    pub(in crate::command::onboard) from: String,
     /// As `kind/name`, for the command that continues the move.
     #[serde(default)]
-    pub(super) workload: String,
-    pub(super) config_maps: Vec<String>,
+    pub(in crate::command::onboard) workload: String,
+    pub(in crate::command::onboard) config_maps: Vec<String>,
     /// Identifies the values that were copied.
-    pub(super) values: Digest,
-    pub(super) rollout: Option<ReaderRollout>,
+    pub(in crate::command::onboard) values: Digest,
+    pub(in crate::command::onboard) rollout: Option<ReaderRollout>,
 }
 
 type Values = BTreeMap<ConfigKey, EffectiveValueView>;
 
 pub(in crate::command::onboard) struct Origin {
     pub(in crate::command::onboard) object: ConfigNamespace,
-    pub(super) record: Option<Record>,
-    pub(super) config_maps: Vec<String>,
+    pub(in crate::command::onboard) record: Option<Record>,
+    pub(in crate::command::onboard) config_maps: Vec<String>,
     /// The projections of `config_maps` that are still in effect there.
-    pub(super) projections: Vec<Projection>,
+    pub(in crate::command::onboard) projections: Vec<Projection>,
     /// All requests of the Kubernetes namespace.
-    pub(super) requests: Vec<PublishRequest>,
-    pub(super) stored: Stored,
+    pub(in crate::command::onboard) requests: Vec<PublishRequest>,
+    pub(in crate::command::onboard) stored: Stored,
 }
 
 /// What the nodes know of the keys that move.
 #[derive(Default)]
-pub(super) struct Stored {
-    pub(super) values: Values,
+pub(in crate::command::onboard) struct Stored {
+    pub(in crate::command::onboard) values: Values,
     /// Their values in the new path.
-    pub(super) copies: Values,
-    pub(super) temporary_keys: Vec<ConfigKey>,
-    pub(super) standby_changes: Vec<String>,
-    pub(super) has_unfinished_rollout: bool,
+    pub(in crate::command::onboard) copies: Values,
+    pub(in crate::command::onboard) temporary_keys: Vec<ConfigKey>,
+    pub(in crate::command::onboard) standby_changes: Vec<String>,
+    pub(in crate::command::onboard) has_unfinished_rollout: bool,
 }
 
 impl Origin {
@@ -119,11 +119,11 @@ impl Origin {
     }
 
     /// Returns the rollout that is in effect there.
-    pub(super) fn rollout(&self) -> Option<&ReaderRollout> {
+    pub(in crate::command::onboard) fn rollout(&self) -> Option<&ReaderRollout> {
         self.object.status.as_ref()?.rollout.as_ref()
     }
 
-    pub(super) fn values_id(&self) -> Digest {
+    pub(in crate::command::onboard) fn values_id(&self) -> Digest {
         let digests = self.stored.values.values().map(|live| (live.key.as_str(), live.digest));
         Digest::of_canonical(&digests.collect::<Vec<_>>())
     }

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
-use super::{Deploy, Deploys, Obstacle, Phase, Staged, Update};
+use super::deploys::{Deploy, Deploys, Obstacle, Phase, Staged, Update};
 use crate::adoption::{IGNORED_ANNOTATION, consents_to, ignored_changes, import_command};
 use crate::text::escape_unprintable;
 

@@ -5,11 +5,11 @@ use confman_api::digest::Digest;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
-use super::deploys::files::{Files, hex_prefix};
-use super::{annotation, entries};
+use super::files::{Files, hex_prefix};
+use crate::adoption::{annotation, entries};
 
 /// `KEY:VALUE` with a short digest of each, separated by spaces.
-pub(super) const BASELINE_ANNOTATION: &str = "confman.io/adopted-content";
+pub(in crate::adoption) const BASELINE_ANNOTATION: &str = "confman.io/adopted-content";
 /// The baseline of a `ConfigMap` that the operator has had to create from nothing. The next deploy supplies one.
 const UNKNOWN_BASELINE: &str = "unknown";
 const MAX_KEYS: usize = 4000;
@@ -17,11 +17,11 @@ const SHORT_DIGEST_CHARS: usize = 8;
 /// Precedes the digest of a key whose name is not known. No key can have it.
 const UNKNOWN_KEY_PREFIX: char = '#';
 
-pub(super) fn short_digest(bytes: &[u8]) -> String {
+pub(in crate::adoption) fn short_digest(bytes: &[u8]) -> String {
     hex_prefix(Digest::of(bytes), SHORT_DIGEST_CHARS)
 }
 
-pub(super) fn record(map: &mut ConfigMap) {
+pub(in crate::adoption) fn record(map: &mut ConfigMap) {
     if annotation(&map.metadata, BASELINE_ANNOTATION).is_some() {
         return;
     }
@@ -36,7 +36,7 @@ pub(super) fn record(map: &mut ConfigMap) {
     annotations.insert(BASELINE_ANNOTATION.to_owned(), pairs.join(" "));
 }
 
-pub(super) fn read(metadata: &ObjectMeta) -> Option<Files> {
+pub(in crate::adoption) fn read(metadata: &ObjectMeta) -> Option<Files> {
     let text = annotation(metadata, BASELINE_ANNOTATION).filter(|text| *text != UNKNOWN_BASELINE)?;
     let pairs = text.split(' ').filter_map(|pair| pair.split_once(':'));
     Some(
@@ -47,7 +47,7 @@ pub(super) fn read(metadata: &ObjectMeta) -> Option<Files> {
 }
 
 /// Replaces the short digests in `manifest` with the keys and IDs of `files` that they stand for.
-pub(super) fn resolve(manifest: &mut Files, files: &Files) {
+pub(in crate::adoption) fn resolve(manifest: &mut Files, files: &Files) {
     for (key, id) in files {
         if let Some(file) = manifest.remove(&format!("{UNKNOWN_KEY_PREFIX}{}", short_digest(key.as_bytes()))) {
             manifest.insert(key.clone(), file);
