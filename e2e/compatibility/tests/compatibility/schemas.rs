@@ -20,6 +20,11 @@ const IGNORED: [&str; 6] = [
 /// Differences that correct a release's document, which did not describe what its nodes did. They always returned a stored
 /// schema of `true` or `false` as such.
 const CORRECTIONS: [&str; 1] = [r#"/components/schemas/SchemaView/properties/schema/type was "object" and is null"#];
+/// With less CPU, an undo can wait for minutes on a busy node.
+const RAISED_REQUESTS: [&str; 2] = [
+    r#"/admission/resources/requests/cpu was "20m" and is "50m""#,
+    r#"/operator/resources/requests/cpu was "20m" and is "200m""#,
+];
 /// Fields of a workflow that are inherited when omitted, like all others. What was stored keeps its explicit values.
 const INHERITED: [&str; 2] = [
     "/minApprovers/default was 1 and is null",
@@ -151,6 +156,7 @@ fn assert_compatible(path: &str, pointer: &str) -> anyhow::Result<()> {
             let current = serde_yaml::from_slice(&std::fs::read(format!("{REPOSITORY}/{file}"))?)?;
             let mut breaks = Comparison::of(&released, &current, pointer);
             breaks.retain(|difference| !CORRECTIONS.contains(&difference.as_str()));
+            breaks.retain(|difference| !RAISED_REQUESTS.contains(&difference.as_str()));
             breaks.retain(|difference| !OPTIONAL_REPOSITORY_ID.contains(&difference.as_str()));
             breaks.retain(|difference| !INHERITED.iter().any(|end| difference.ends_with(end)));
             assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
