@@ -124,6 +124,7 @@ pub fn listener() -> StdListener {
 
 /// Points the webhooks at the replicas' URLs in turn, instead of at the Service.
 fn point_webhooks_at(configuration: &mut Value, urls: &[String]) {
+    let is_for_workloads = configuration["metadata"]["name"] == "confman-workloads";
     let webhooks = configuration["webhooks"].as_array_mut().expect("it has webhooks");
     for (webhook, url) in webhooks.iter_mut().zip(urls.iter().cycle()) {
         let path = webhook["clientConfig"]["service"]["path"].as_str().expect("a path");
@@ -131,7 +132,7 @@ fn point_webhooks_at(configuration: &mut Value, urls: &[String]) {
         assert!(path != "/review" || !has_selector, "every object is stamped");
         webhook["clientConfig"] = json!({"url": url.replace("/review", path)});
         // On a busy machine, the chart's short timeout would let a write skip admission.
-        if webhook["failurePolicy"] == "Ignore" {
+        if is_for_workloads {
             webhook["timeoutSeconds"] = json!(30);
         }
         if webhook.get("namespaceSelector").is_none() {
