@@ -91,6 +91,10 @@ impl<'a> ValueEdit<'a> {
     fn missing_in(&self, value: &ConfigValue) -> BTreeSet<Place> {
         let mut places = Self::new(self.key, self.after, self.before).places_in(value, |fate| fate == Fate::Kept);
         places.extend(self.places_in(value, |fate| fate == Fate::Dropped));
+        // The same line in a block of another name counts as kept, but is not this setting.
+        let [wanted, present] = [self.after, value].map(|side| Outline::of(self.key, Some(side)));
+        let is_absent = |place: &&Place| !wanted.lines_of(place).is_empty() && present.lines_of(place).is_empty();
+        places.extend(self.edits.places().filter(is_absent).cloned());
         places
     }
 
