@@ -44,6 +44,10 @@ pub struct WhoamiView {
     /// Why the caller does not count as a person, with the fix if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_a_person_because: Option<String>,
+    /// The cluster's owner. Present only while review is off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub cluster_owner: Option<Principal>,
     /// The caller's strongest role in each namespace that grants one, including inherited roles: at most 1000.
     pub roles: Vec<RoleView>,
 }

@@ -93,6 +93,8 @@ pub enum Feature {
     Places,
     /// A revert records which request it takes back.
     RecordedReverts,
+    /// A request needs no approval under `minApprovers: 0`, and a new cluster can have an owner.
+    UnreviewedRequests,
 }
 
 impl Feature {
@@ -133,7 +135,7 @@ impl Feature {
             | Self::SpringSettings
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
-            Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts => 7,
+            Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts | Self::UnreviewedRequests => 7,
         }
     }
 

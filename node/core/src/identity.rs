@@ -50,6 +50,10 @@ pub struct Identity {
     /// The Git hosts that `workflow.pullRequests` may name; at most [`Identity::MAX_FORGES`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub forges: Vec<Forge>,
+    /// The user who runs the cluster while review is off, and counts as a person even with a shared login. Only the
+    /// bootstrap sets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Principal>,
 }
 
 /// The platform that authenticates Kubernetes users. It decides which names are people without an explicit rule.
@@ -279,6 +283,9 @@ impl Identity {
                 || issuer.require_email_verified.is_some()
                 || issuer.console.is_some()
         };
+        if self.owner.is_some() {
+            return Feature::UnreviewedRequests.version();
+        }
         if self.forges.iter().any(Forge::classifies_accounts) {
             return Feature::Contribution.version();
         }
@@ -311,16 +318,36 @@ impl Identity {
     }
 
     /// Returns the settings that take effect if `self` replaces `current`. A cluster that has a preset keeps one, so it
-    /// never returns to the rules from before presets.
+    /// never returns to the rules from before presets. The owner stays as it is.
     #[must_use]
     pub fn resolve_against(&self, current: &Self) -> Self {
+        let owner = current.owner.clone();
         if current.preset.is_some() {
-            return self.with_defaults();
+            return Self {
+                owner,
+                ..self.with_defaults()
+            };
         }
         Self {
             preset: self.preset.or(self.needs_preset().then_some(Preset::Generic)),
+            owner,
             ..self.clone()
         }
+    }
+
+    /// These settings once review is on.
+    pub(crate) fn without_owner(&self) -> Self {
+        Self {
+            owner: None,
+            ..self.clone()
+        }
+    }
+
+    /// Returns whether review is off, and `login` is the owner under any name.
+    pub(crate) fn is_owner(&self, login: &Principal) -> bool {
+        self.owner
+            .as_ref()
+            .is_some_and(|owner| self.person_of(owner) == self.person_of(login))
     }
 
     /// Rejects adopting a preset if that would silently change which tokens are accepted.

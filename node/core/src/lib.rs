@@ -46,6 +46,7 @@ pub mod obstacles;
 #[cfg(feature = "openapi")]
 pub mod openapi;
 pub mod outcome;
+pub mod ownership;
 pub mod places;
 pub mod principal;
 pub mod proposal;

@@ -110,7 +110,7 @@ pub fn find_obstacles(lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> 
         }
     }
     let admins = own.settings.governance.roles.get(&Role::Admin).into_iter().flatten();
-    if path.is_root() && count_people(admins, identity) < MIN_ROOT_ADMINS {
+    if path.is_root() && identity.owner.is_none() && count_people(admins, identity) < MIN_ROOT_ADMINS {
         let message = "/ has only one person as admin, so nobody can approve a new admin or lift a freeze of /; add \
                        one with confman-node recover-admins";
         add("roles.admin", message.to_owned());

@@ -20,6 +20,7 @@ use crate::review_rules::ApproverRule;
 mod counting;
 pub(crate) mod machines;
 mod own_approval;
+pub(crate) mod unreviewed;
 mod writers;
 
 use counting::{Approval, Candidates};
@@ -87,10 +88,10 @@ pub fn review_action(request: &PublishRequest) -> Action {
     }
 }
 
-/// The approvals that the current policy requires. A request submitted by a machine needs one more, so that the same
-/// number of people is involved.
+/// The approvals that the current policy requires of a reviewed request. One submitted by a machine needs one more, so
+/// that the same number of people is involved.
 pub(crate) fn required_approval_count(lineage: &[Arc<ConfigNamespace>], is_human: bool) -> u8 {
-    effective_workflow(iter_lineage(lineage)).min_approvers + u8::from(!is_human)
+    effective_workflow(iter_lineage(lineage)).min_approvers.max(1) + u8::from(!is_human)
 }
 
 /// Returns whether the actor of `step` counts as a person under the current identity settings.
@@ -109,11 +110,15 @@ pub(crate) fn required_in_confman(
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
 ) -> u8 {
+    if request.is_unreviewed() && unreviewed::needs_no_review(request, lineage, identity) {
+        return 0;
+    }
     match request.subject {
         Subject::Key(_) => {
             let current = required_approval_count(lineage, !is_submitted_by_machine(request, identity));
             request.required_approvals.max(current)
         }
+        Subject::Governance(_) if request.is_unreviewed() => 1 + u8::from(is_submitted_by_machine(request, identity)),
         Subject::Governance(_) => request.required_approvals,
     }
 }
@@ -430,12 +435,13 @@ fn count_native_approvals(
         };
         approvers_with(&is_admin).0.len() > usize::from(is_submitted_by_machine(request, identity))
     };
+    let required = required_in_confman(request, lineage, identity);
     Approvals {
         approvers,
         persons,
-        required: required_in_confman(request, lineage, identity)
-            - u8::from(has_human_writers(request, lineage, identity)),
+        required: required - u8::from(has_human_writers(request, lineage, identity)),
         has_all_sides: match request.subject {
+            _ if required == 0 => true,
             Subject::Key(_) => !request.needs_admin() || has_admins(),
             Subject::Governance(_) if request.is_admin_recovery() => true,
             Subject::Governance(_) => has_admins() && (!request.needs_admin() || has_enough_admins()),

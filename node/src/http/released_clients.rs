@@ -55,6 +55,7 @@ const MEMBERS: &[(Release, Object, &[&str])] = &[
     (Release::V4, Object::Governance, &["historyRetention", "allCopies"]),
     (Release::V4, Object::Identity, &["forges", "*", "bots"]),
     (Release::V4, Object::Identity, &["forges", "*", "teams"]),
+    (Release::Current, Object::Identity, &["owner"]),
     (Release::Current, Object::Governance, &["workflow", MACHINE_RULES]),
     (Release::Current, Object::Settings, &["rollout"]),
     (Release::Current, Object::Settings, &["rollouts"]),

@@ -5,9 +5,11 @@
 //! 3. The leader validates the command, sets its timestamp and encodes it once (`append`).
 //! 4. `group_commit` appends it to the Raft log together with concurrent writes.
 //! 5. Once it is committed, the state machine applies it, and the result is returned to the caller.
+//! 6. If it has opened a request that needs no review, the leader publishes that first (`unreviewed`).
 
 mod append;
 mod group_commit;
+mod unreviewed;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -187,7 +189,7 @@ impl Proposer {
         loop {
             let leader = Leader::for_write(&self.inner.raft.server_metrics().borrow_watched());
             let result = match leader {
-                Leader::Here => self.append(proposal.clone(), span.clone()).await,
+                Leader::Here => self.append_and_publish(proposal.clone(), span.clone()).await,
                 Leader::There(id, member) => self.forward(id, &member, proposal, credential, span).await,
                 Leader::Unknown => WriteAttempt::NotLeader,
             };
@@ -230,7 +232,7 @@ impl Proposer {
         };
         let pending: Vec<_> = writes
             .into_iter()
-            .map(|(proposal, span)| self.append(proposal, span))
+            .map(|(proposal, span)| self.append_and_publish(proposal, span))
             .collect();
         let results = futures::stream::iter(pending).then(|result| result);
         results

@@ -1,13 +1,14 @@
 //! Builds the data directory of a new cluster's first member from a lost cluster's snapshot and the log entries after
 //! that snapshot. Runs offline, and does not modify its inputs. Used by both recovery and restore.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use confman_core::cluster::{Recovery, RecoveryCause, StampKey};
 use confman_core::ids::{ClusterId, NamespacePath, StandbyName, Timestamp};
+use confman_core::principal::Principal;
 use confman_core::proposal::{Command, Proposal, RecoverCluster};
 use confman_core::publish_request::RequestState;
 use openraft::EntryPayload;
@@ -34,6 +35,8 @@ pub struct NewClusterSpec {
     pub keep_until: Option<u64>,
     /// Stamp keys to trust in addition to those in the recovered state.
     pub stamp_keys: Vec<StampKey>,
+    /// If these are two people, they replace an owner in the recovered state. Otherwise they are ignored.
+    pub root_admins: BTreeSet<Principal>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -216,6 +219,16 @@ fn apply_recovery_entry(
         },
         index: Recovery::first_index(kept_index, new_cluster.time),
     };
+    // Members on an older release cannot decode the admins, and no cluster of theirs has an owner.
+    let has_owner = store
+        .reader
+        .cluster()
+        .is_some_and(|cluster| cluster.identity.owner.is_some());
+    let root_admins = if has_owner {
+        new_cluster.root_admins.clone()
+    } else {
+        BTreeSet::new()
+    };
     let proposal = Proposal {
         proposed_at: new_cluster.time,
         trace_id: None,
@@ -225,6 +238,7 @@ fn apply_recovery_entry(
             kept_index,
             cause: new_cluster.cause,
             stamp_keys: new_cluster.stamp_keys.clone(),
+            root_admins,
         }),
     };
     let member = Member {

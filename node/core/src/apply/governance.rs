@@ -10,6 +10,7 @@ pub(super) mod enact;
 mod final_folders;
 pub(super) mod identity;
 pub(super) mod initial_roles;
+pub(super) mod owner;
 pub(super) mod request;
 pub(super) mod rules;
 pub(super) mod stamp_key;

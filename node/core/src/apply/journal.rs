@@ -8,7 +8,7 @@ use crate::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditHead, 
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::effect::Effect;
-use crate::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
+use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{inheritance_chain, iter_lineage};
 use crate::outcome::Outcome;
 use crate::principal::Principal;
@@ -183,6 +183,17 @@ impl Journal {
 
     pub(crate) fn put_all(&mut self, changes: impl IntoIterator<Item = Change>) {
         self.changes.extend(changes);
+    }
+
+    /// The rows so far, oldest first.
+    pub(crate) fn rows(&self) -> &[Change] {
+        &self.changes
+    }
+
+    pub(crate) fn has_closed_request(&self, id: &RequestId) -> bool {
+        let closes =
+            |row: &Change| matches!(row, Change::PutRequest(request) if request.id == *id && request.state.is_final());
+        self.changes.iter().any(closes)
     }
 
     pub(crate) fn next_event_id(&self) -> String {

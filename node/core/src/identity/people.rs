@@ -144,6 +144,9 @@ impl Identity {
         if groups.iter().any(is_spiffe_subject) {
             return Err(NonPersonReason::Machine);
         }
+        if self.is_owner(login) {
+            return Ok(());
+        }
         let person = self.person_of(login);
         if let Some(session) = self.assumed_role(login) {
             if !self.trusts_role(&session) {

@@ -23,7 +23,15 @@ fn require(is_valid: bool, field: impl Into<String>, limit: impl Into<String>) -
     })
 }
 
+fn can_own_cluster(user: &Principal) -> bool {
+    // k3s and OpenShift hand out `system:admin`. Other such names belong to Kubernetes or Confman.
+    let is_reserved = user.name.starts_with("system:") && user.name != "system:admin";
+    user.kind == PrincipalKind::User && user.realm != ANONYMOUS_REALM && !is_reserved
+}
+
 pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError> {
+    let limit = "a user who can log in, not a group, ServiceAccount or API key";
+    require(identity.owner.as_ref().is_none_or(can_own_cluster), "owner", limit)?;
     let limit = format!("at most {} issuers", Identity::MAX_ISSUERS);
     require(identity.issuers.len() <= Identity::MAX_ISSUERS, "issuers", limit)?;
     let (mut realms, mut urls) = (BTreeSet::new(), BTreeSet::new());

@@ -21,9 +21,10 @@ pub struct WorkflowSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = bool))]
     require_approval: Option<bool>,
-    /// How many other people must approve, 1 to 16. Default: inherited, else 1.
+    /// How many other people must approve, at most 16. Default: inherited, else 1. With 0, which needs
+    /// `requireApproval: false`, the request of someone who could write directly is published at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(value_type = u8, minimum = 1, maximum = 16))]
+    #[cfg_attr(feature = "openapi", schema(value_type = u8, minimum = 0, maximum = 16))]
     min_approvers: Option<u8>,
     /// How an approved request is published: `automatic` (by the last approval) or `manual` (by a reviewer).
     #[serde(default, skip_serializing_if = "Option::is_none")]

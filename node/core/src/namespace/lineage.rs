@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use super::OmittedFields;
 use super::{Channels, ConfigNamespace, HistoryRetention, RoleAssignments, Workflow};
 use crate::access::{Action, Role, allows};
 use crate::ids::NamespacePath;
@@ -51,11 +52,21 @@ pub fn grants_new_right(roles: &RoleAssignments, lineage: &[Arc<ConfigNamespace>
 
 /// The workflow that applies in the first namespace of `lineage`: the strictest of all, regardless of `inherit`.
 pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>) -> Workflow {
-    lineage
-        .into_iter()
-        .filter_map(ConfigNamespace::own_workflow)
-        .reduce(Workflow::merge_strictest)
-        .unwrap_or(Workflow::REVIEWED)
+    let (mut strictest, mut nearest_count) = (None::<Workflow>, None);
+    for namespace in lineage {
+        let Some(own) = namespace.own_workflow() else { continue };
+        strictest = Some(strictest.map_or(own, |nearer| nearer.merge_strictest(own)));
+        let stated = namespace.settings.governance.workflow;
+        if stated.is_some_and(|stated| stated.omitted == OmittedFields::None) {
+            nearest_count.get_or_insert(own.min_approvers);
+        }
+    }
+    let mut workflow = strictest.unwrap_or(Workflow::REVIEWED);
+    // Where direct writes are allowed, one approver is only a default, which the nearest setting overrides.
+    if nearest_count == Some(0) && !workflow.require_approval && workflow.min_approvers == 1 {
+        workflow.min_approvers = 0;
+    }
+    workflow
 }
 
 /// The approver rules that apply in the first namespace of `lineage`, regardless of `inherit`, each with the namespace

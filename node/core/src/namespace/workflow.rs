@@ -12,7 +12,8 @@ pub struct Workflow {
     /// Whether changes need approval. If false, publishers may write directly, and such writes are audited as
     /// unreviewed.
     pub require_approval: bool,
-    /// Distinct eligible approvers needed, 1 to 16.
+    /// Distinct eligible approvers needed, at most 16. With 0, which needs `require_approval` off, the request of someone who
+    /// could write directly is published without review.
     pub min_approvers: u8,
     /// How approved requests are published. Default: automatically, in the name of the last approver.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -198,15 +199,17 @@ impl Workflow {
             protect_inherited,
             auto_undo,
             omitted,
+            min_approvers,
             // Every cluster version has these.
             require_approval: _,
-            min_approvers: _,
             publish: _,
             rollback: _,
             channels: _,
         } = self;
         let has_undo = default_undo_window.is_some() || max_undo_window.is_some();
-        if auto_undo.is_some() {
+        if min_approvers == 0 {
+            Feature::UnreviewedRequests.version()
+        } else if auto_undo.is_some() {
             Feature::StagedReads.version()
         } else if !matches!(omitted, OmittedFields::None) {
             Feature::ComposableSettings.version()

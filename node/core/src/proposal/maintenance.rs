@@ -21,6 +21,9 @@ pub struct RecoverCluster {
     /// Stamp keys to trust in addition to the lost cluster's, since admission may use other keys now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stamp_keys: Vec<StampKey>,
+    /// If these are two people, they replace an owner in the recovered state, and review is turned on.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub root_admins: BTreeSet<Principal>,
 }
 
 /// Adds root admins without approval. No route accepts this command: a node proposes it for whoever can write to its

@@ -23,6 +23,7 @@ fn recovery_at(id: &str, kept_index: u64, cause: RecoveryCause) -> Command {
         kept_index,
         cause,
         stamp_keys: Vec::new(),
+        root_admins: [].into(),
     })
 }
 
@@ -88,6 +89,7 @@ fn recovered_cluster_trusts_given_stamp_keys() {
             kept_index: world.next_position().index - 1,
             cause: RecoveryCause::Backup,
             stamp_keys: vec![stamp_key(KEY, seconds(KEY_DAYS * 24 * 3600)), other.clone()],
+            root_admins: [].into(),
         }))
         .expect("a recovery");
     assert_eq!(

@@ -30,6 +30,7 @@ pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> 
         PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => None,
     };
     let cluster = app.reader.state().cluster();
+    let cluster_owner = cluster.as_ref().and_then(|cluster| cluster.identity.owner.clone());
     let person_check = cluster.map(|cluster| cluster.identity.check_person(login, &caller.login.groups));
     reply::json(&WhoamiView {
         principal: caller.person.principal.clone(),
@@ -42,6 +43,7 @@ pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> 
         groups_overage: has_groups_overage(&ctx.caller),
         person: person_check.as_ref().map(Result::is_ok),
         not_a_person_because: person_check.and_then(Result::err).map(|reason| reason.to_string()),
+        cluster_owner,
         roles: roles.take(limits::PAGE_SIZE.value).collect(),
     })
 }

@@ -522,6 +522,7 @@ fn internal_commands() -> Vec<(&'static str, Command)> {
         kept_index: 70,
         cause: RecoveryCause::Volume,
         stamp_keys: Vec::new(),
+        root_admins: [].into(),
     };
     let agreed = CompareReplicas {
         agreed: Some(Checkpoint {

@@ -33,6 +33,7 @@ fn new_cluster() -> NewClusterSpec {
         time: time(1_700_000_000),
         keep_until: None,
         stamp_keys: Vec::new(),
+        root_admins: [].into(),
     }
 }
 

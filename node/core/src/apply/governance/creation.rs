@@ -12,7 +12,9 @@ use crate::audit::AuditAction;
 use crate::cluster_version::{BindingVersion, Feature};
 use crate::deploy_scope::{DEPLOYS_LABEL, DeployScopes};
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, effective_retention, iter_lineage};
+use crate::namespace::{
+    ConfigNamespace, Governance, NamespaceSettings, effective_retention, effective_workflow, iter_lineage,
+};
 use crate::outcome::Rejection;
 use crate::principal::Actor;
 use crate::publish_request::GovernanceChange;
@@ -80,7 +82,8 @@ pub(crate) fn create_namespace<V: StateView>(
     let cuts_off_readers = !governance.inherit
         && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
-    let reason = if is_recreated || cuts_off_readers || shortens_all_copies(governance, ancestors) {
+    let is_looser = shortens_all_copies(governance, ancestors) || drops_approvers(governance, ancestors);
+    let reason = if is_recreated || cuts_off_readers || is_looser {
         let cause = if is_recreated {
             "existed before"
         } else if cuts_off_readers {
@@ -134,6 +137,12 @@ pub(crate) fn create_namespace<V: StateView>(
 fn shortens_all_copies(governance: &Governance, ancestors: &Lineage) -> bool {
     let own = governance.history_retention.filter(|own| own.all_copies);
     rules::retention_loosening(effective_retention(iter_lineage(ancestors)), own).is_some()
+}
+
+/// Whether a new namespace has `minApprovers: 0`, and would not inherit that.
+fn drops_approvers(governance: &Governance, ancestors: &Lineage) -> bool {
+    governance.workflow.is_some_and(|own| own.min_approvers == 0)
+        && effective_workflow(iter_lineage(ancestors)).min_approvers > 0
 }
 
 /// Takes out of the settings of the new `namespace` whatever an update of an inheriting one would need approval for.

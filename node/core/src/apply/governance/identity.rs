@@ -17,6 +17,10 @@ pub(crate) fn resolve_desired<V: StateView>(context: &Context<'_, V>, given: &Id
     if needed > version {
         return Err(Rejection::NewerClusterVersion { needed, version });
     }
+    if given.owner.is_some() && given.owner != cluster.identity.owner {
+        let detail = "only a new cluster can get an owner; leave the field out";
+        return Err(invalid_field("identity.owner", detail));
+    }
     let desired = given.resolve_against(&cluster.identity);
     desired
         .validate()

@@ -113,9 +113,11 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
     let submitted = submission_step(context, identity, caller, reason.as_deref());
     request.steps.push(submitted);
     check_request_reveals_settled_values(context, &request, lineage)?;
-    if let Some(effect) = effect_of_request(context, &request, lineage, verdict)? {
-        request.record_effect(&effect, context.cluster()?);
+    let effect = effect_of_request(context, &request, lineage, verdict)?;
+    if let Some(effect) = &effect {
+        request.record_effect(effect, context.cluster()?);
     }
+    request.skip_review_if_allowed(lineage, effect.as_ref(), context.cluster()?);
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &current.path);
     let event = event.caller(caller, groups).for_request(&request);

@@ -98,7 +98,7 @@ pub(crate) fn check_settings<V: StateView>(
         invalid_field(&format!("workflow.{field}"), format!("it must be {constraint}"))
     })?;
     match workflow {
-        Some(workflow) => check_workflow("workflow", *workflow),
+        Some(workflow) => check_workflow("workflow", *workflow, context.cluster()?.version),
         None if review_rules.is_empty() => Ok(()),
         None => Err(invalid_field("workflow", "approvers and pullRequests need a workflow")),
     }

@@ -80,7 +80,7 @@ pub(crate) fn advance_request<V: StateView>(
 }
 
 /// Closes the other available standby changes of the namespace that have the name of `standby`.
-fn replace_namesakes<V: StateView>(
+pub(super) fn replace_namesakes<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     standby: &PublishRequest,
@@ -92,6 +92,10 @@ fn replace_namesakes<V: StateView>(
         .iter()
         .filter(|id| **id != standby.id)
     {
+        // An unreviewed amendment has closed its earlier revision in this same log entry.
+        if journal.has_closed_request(id) {
+            continue;
+        }
         let mut other = context.load_request(id)?;
         if other.state == RequestState::Approved && other.terms.standby == standby.terms.standby {
             let note = format!("replaced by request {}", standby.id);

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::approval::replace_namesakes;
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
@@ -129,6 +130,7 @@ pub(crate) fn open_request<V: StateView>(
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
+    request.skip_review_if_allowed(lineage, effect.as_ref(), context.cluster()?);
     store_request(context, caller, lineage, request, earlier)
 }
 
@@ -465,6 +467,13 @@ fn build_request<V: StateView>(
             .groups
             .extend(granting_groups(&caller.actor, Action::Govern, lineage));
     }
+    let workflow = effective_workflow(iter_lineage(lineage));
+    if workflow.min_approvers == 0 {
+        // The requester must still be a publisher when the request is published.
+        first
+            .groups
+            .extend(granting_groups(&caller.actor, Action::Publish, lineage));
+    }
     let required_approvals = required_approval_count(lineage, is_by_person(&cluster.identity, &first));
     let closing_step = closing_step.map(|(kind, note)| new_step(context, kind, requester, Some(&note)));
     let mut request = PublishRequest {
@@ -485,7 +494,7 @@ fn build_request<V: StateView>(
         resubmits,
         revised_by: None,
         is_sensitive: false,
-        waits_for_publisher: effective_workflow(iter_lineage(lineage)).waits_for_publisher(),
+        waits_for_publisher: workflow.waits_for_publisher(),
         key_states: Vec::new(),
         terms: spec.terms,
         is_held: false,
@@ -562,10 +571,14 @@ fn store_request<V: StateView>(
             .for_request(&request)
             .comment(request.reason()),
     );
+    if !request.state.is_final() {
+        journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;
+    }
     match request.state {
-        RequestState::PendingReview => journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?,
         RequestState::Published => journal.put_all(applied_spec_row(&request)),
-        RequestState::Approved
+        RequestState::Approved if request.is_standby() => replace_namesakes(context, &mut journal, &request, lineage)?,
+        RequestState::PendingReview
+        | RequestState::Approved
         | RequestState::Rejected
         | RequestState::Withdrawn
         | RequestState::Superseded

@@ -8,6 +8,7 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_
 use crate::apply::folders::check_folder_owners;
 use crate::apply::governance::change::GovernanceAudit;
 use crate::apply::governance::enact;
+use crate::apply::governance::owner;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
 use crate::apply::unsettled::{check_request_reveals_settled_values, check_urgent_carries_no_new_failure};
@@ -179,7 +180,12 @@ fn publish_keys<V: StateView>(
     let last_used = request.evidence().and_then(|evidence| evidence.pull_requests.last());
     let expired = last_used.and_then(|last| lineage.first()?.expire_pull_requests(last.record.merged_at));
     journal.put_all(expired.map(Box::new).map(Change::PutNamespace));
-    let event = publisher.audit_event(context, journal, AuditAction::ConfigPublished, request, lineage);
+    let action = if request.is_unreviewed() {
+        AuditAction::ConfigUnreviewed
+    } else {
+        AuditAction::ConfigPublished
+    };
+    let event = publisher.audit_event(context, journal, action, request, lineage);
     for ((position, requested), change) in (1..).zip(request.effective_changes()).zip(changes) {
         journal.record_event(event.clone().for_change(&requested, position).change(change));
     }
@@ -282,7 +288,7 @@ fn apply_governance_change<V: StateView>(
             revision: context.position.index,
         });
     }
-    Ok(())
+    owner::turn_review_on_if_possible(context, journal)
 }
 
 fn namespace_missing_rejection(request: &PublishRequest) -> Rejection {

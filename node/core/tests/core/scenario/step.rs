@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::access::Role;
-use confman_core::cluster::{ClusterGovernance, StampKey};
+use confman_core::cluster::{ClusterGovernance, RecoveryCause, StampKey};
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
@@ -16,8 +16,8 @@ use confman_core::namespace::{
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     ActivateStandby, Command, DeclareNamespace, DismissApproval, FailedRollout, GovernCluster, MoveRollout,
-    Precondition, PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins, RegisterStampKey, ReleaseNamespace,
-    RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep, SubmitRequest, UndoRollout,
+    Precondition, PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins, RecoverCluster, RegisterStampKey,
+    ReleaseNamespace, RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep, SubmitRequest, UndoRollout,
 };
 use confman_core::publish_request::{Decision, Terms};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
@@ -269,6 +269,13 @@ impl<'a> Step<'a> {
                 approver: subject(self.option("of").expect("an approver")),
                 comment: None,
             }),
+            "restores" => Command::RecoverCluster(RecoverCluster {
+                cluster_id: cluster_id(self.target),
+                kept_index: world.next_position().index - 1,
+                cause: RecoveryCause::Backup,
+                stamp_keys: Vec::new(),
+                root_admins: self.list("admins").into_iter().map(subject).collect(),
+            }),
             "recovers" => Command::RecoverAdmins(RecoverAdmins {
                 admins: self.target.split(',').map(subject).collect(),
                 reason: "they left".to_owned(),
@@ -290,6 +297,7 @@ impl<'a> Step<'a> {
         if let Command::InitialiseCluster(initialise) = &mut command {
             initialise.delegations = self.delegations().unwrap_or_default();
             initialise.history_retention = self.retention();
+            initialise.identity.owner = self.option("owner").map(subject);
         }
         command
     }

@@ -12,6 +12,7 @@ use crate::apply::journal::Journal;
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
 use crate::outcome::{Outcome, Rejection};
+use crate::ownership;
 use crate::proposal::SetIdentity;
 use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
@@ -36,6 +37,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SetIdentit
 fn check_human_admin_remains(root: &Lineage, current: &Identity, desired: &Identity) -> Result<(), Rejection> {
     let roles = root.first().map(|root| &root.settings.governance.roles);
     let admins = || roles.and_then(|roles| roles.get(&Role::Admin)).into_iter().flatten();
+    if let Some(conflict) = ownership::find_conflict(&admins().collect::<Vec<_>>(), desired) {
+        return Err(invalid_field("identity", conflict));
+    }
     if has_person(admins(), current) && !has_person(admins(), desired) {
         let detail =
             "no admin of / would be a person, and nobody could approve changes there again: include one of them";

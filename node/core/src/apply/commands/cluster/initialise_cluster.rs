@@ -10,12 +10,13 @@ use crate::apply::governance::rules::{self, check_retention, check_root_admins, 
 use crate::apply::governance::stamp_key;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
-use crate::cluster::ClusterRecord;
+use crate::cluster::{ClusterRecord, FIRST_VERSION};
 use crate::cluster_version::BindingVersion;
 use crate::ids::NamespacePath;
 use crate::log_time::TimeResets;
-use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings};
+use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, Workflow};
 use crate::outcome::{Outcome, Rejection};
+use crate::ownership::{REVIEW_IS_OFF, are_two_people};
 use crate::principal::Principal;
 use crate::proposal::InitialiseCluster;
 use crate::state::{Change, StateView};
@@ -37,7 +38,11 @@ pub(crate) fn apply<V: StateView>(
     }
     check_kubernetes_name("metadata.namespace", &command.kubernetes_namespace)?;
     check_kubernetes_name("metadata.name", &command.name)?;
-    check_workflow("defaults.workflow", command.workflow)?;
+    check_workflow(
+        "defaults.workflow",
+        command.workflow,
+        command.initial_version.unwrap_or(FIRST_VERSION),
+    )?;
     check_retention("defaults.historyRetention", command.history_retention)?;
     command
         .identity
@@ -53,13 +58,27 @@ pub(crate) fn apply<V: StateView>(
     if let Some(key) = &command.stamp_key {
         stamp_key::validate_stamp_key(key, context.time)?;
     }
+    let mut identity = command.identity.clone();
+    if are_two_people(&command.root_admins, &identity) {
+        // A spec can still name the owner after review was turned on.
+        identity.owner = None;
+    }
+    let mut workflow = command.workflow;
+    if identity.owner.is_some() {
+        (workflow.require_approval, workflow.min_approvers) = (false, 0);
+    }
+    let owner_note = identity
+        .owner
+        .as_ref()
+        .map(|owner| format!("{REVIEW_IS_OFF}{owner} owns the cluster"));
+
     let mut journal = Journal::new(context);
     journal.put(Change::PutCluster(ClusterRecord {
         cluster_id: command.cluster_id.clone(),
         kubernetes_namespace: command.kubernetes_namespace.clone(),
         name: command.name.clone(),
         initialised_at: context.time,
-        identity: command.identity.clone(),
+        identity,
         recoveries: Vec::new(),
         version,
         delegations: command.delegations.clone(),
@@ -71,7 +90,7 @@ pub(crate) fn apply<V: StateView>(
         time_resets: TimeResets::default(),
         sweeps: Sweeps::default(),
     }));
-    let root = root_namespace(context, command);
+    let root = root_namespace(context, command, workflow);
     let change = rules::settings_audit_change(None, &root.settings);
     journal.put(Change::PutNamespace(Box::new(root)));
     if let Some(key) = &command.stamp_key {
@@ -79,18 +98,22 @@ pub(crate) fn apply<V: StateView>(
     }
     let operator = Principal::operator();
     let event = AuditEventBuilder::new(AuditAction::ClusterInitialised, &operator, &NamespacePath::root());
-    journal.record_event(event.change(change));
+    journal.record_event(event.change(change).comment(owner_note.as_deref()));
     Ok(journal.finish(outcome))
 }
 
-fn root_namespace<V: StateView>(context: &Context<'_, V>, command: &InitialiseCluster) -> ConfigNamespace {
+fn root_namespace<V: StateView>(
+    context: &Context<'_, V>,
+    command: &InitialiseCluster,
+    workflow: Workflow,
+) -> ConfigNamespace {
     let admins = command.root_admins.iter().cloned().collect();
     ConfigNamespace {
         path: NamespacePath::root(),
         claim: None,
         settings: NamespaceSettings::from_governance(Governance {
             roles: BTreeMap::from([(Role::Admin, admins)]),
-            workflow: Some(command.workflow),
+            workflow: Some(workflow),
             history_retention: command.history_retention,
             ..Governance::inherited()
         }),

@@ -4,6 +4,7 @@
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
+use crate::apply::governance::owner::turn_review_on;
 use crate::apply::governance::stamp_key::{self, is_registered};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::withdraw_open_request;
@@ -11,7 +12,8 @@ use crate::audit::AuditAction;
 use crate::cluster::{ClusterRecord, Recovery, StampKey};
 use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
-use crate::outcome::Outcome;
+use crate::outcome::{Outcome, Rejection};
+use crate::ownership::are_two_people;
 use crate::principal::Principal;
 use crate::proposal::RecoverCluster;
 use crate::publish_request::RequestState;
@@ -56,11 +58,19 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
     withdraw_open_requests(context, &mut journal)?;
     let mut recoveries = lost_cluster.recoveries.clone();
     recoveries.push(recovery);
-    journal.put(Change::PutCluster(ClusterRecord {
+    let cluster = ClusterRecord {
         cluster_id: command.cluster_id.clone(),
         recoveries,
         ..lost_cluster.clone()
-    }));
+    };
+    // The state may be from before review was turned on.
+    if cluster.identity.owner.is_some() && are_two_people(&command.root_admins, &cluster.identity) {
+        let root = context.namespace(&NamespacePath::root())?;
+        let root = root.ok_or(Rejection::ClusterNotInitialised)?;
+        turn_review_on(context, &mut journal, cluster, &root, command.root_admins.clone());
+    } else {
+        journal.put(Change::PutCluster(cluster));
+    }
     Ok(journal.finish(Outcome::ClusterRecovered {
         cluster_id: command.cluster_id.clone(),
     }))

@@ -1,7 +1,7 @@
 //! Sets the log's time back after a wrong clock has moved it ahead.
 //!
-//! Two root admins each send the command. It opens no governance request, because approving one through Kubernetes
-//! needs a stamp, and the wrong time may have expired every stamp key.
+//! Two root admins each send the command, or the owner alone. It opens no governance request, because approving one
+//! through Kubernetes needs a stamp, and the wrong time may have expired every stamp key.
 
 use super::redate::redate_rows;
 use crate::access::Action;
@@ -41,7 +41,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ResetTime)
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     // Released clients cannot read an audit log with a new action.
     let event = AuditEventBuilder::new(AuditAction::ClusterGoverned, caller.principal(), &root).caller(&caller, groups);
-    let Some(first) = other_admin_who_asked(context, &caller, &lineage)? else {
+    let first = if cluster.identity.is_owner(&caller.login) {
+        Some(caller.principal().clone())
+    } else {
+        other_admin_who_asked(context, &caller, &lineage)?
+    };
+    let Some(first) = first else {
         cluster.time_resets.pending = Some(PendingReset {
             by: command.actor.clone(),
             until: CONFIRMATION_WINDOW.end_from(to),

@@ -63,6 +63,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         .iter()
         .map(|approver| name_in_event(context, approver))
         .collect();
+    let review = if standby.is_unreviewed() {
+        "unreviewed".to_owned()
+    } else {
+        format!("approved by {}", approvers.join(", "))
+    };
     let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
     if let Some(extension) = Extension::find(context.view, &standby, &lineage).map_err(ApplyError::Storage)? {
         // Readers have the values already, so neither a freeze nor a change beneath them matters.
@@ -70,18 +75,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         check_reading_is_recent(context, &standby, &lineage)?;
         let end = period.end_from(context.time);
         let note = format!(
-            "{EXTENDED}{}, {name} is active until {end}, approved by {}{reason}",
-            name_in_event(context, caller.principal()),
-            approvers.join(", ")
+            "{EXTENDED}{}, {name} is active until {end}, {review}{reason}",
+            name_in_event(context, caller.principal())
         );
         return extension.apply(context, &lineage, end, &note);
     }
     reject_hold(context.find_hold(|now| standby.current_hold(&lineage, identity, now)))?;
     check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
-    let note = format!(
-        "activates {name} for {period}, approved by {}{reason}",
-        approvers.join(", ")
-    );
+    let note = format!("activates {name} for {period}, {review}{reason}");
     let (mut journal, publisher) = (Journal::new(context), Publisher::Manual(&caller, Some(&note)));
     let activation = publish_activation(context, &mut journal, (&standby, &lineage), publisher, period, verdict)?;
     let state = standby.temporary.get_or_insert_default();

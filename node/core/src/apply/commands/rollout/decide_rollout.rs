@@ -231,7 +231,7 @@ fn promote<V: StateView>(
         Move::Start(changes) => (changes.clone(), is_full),
     };
     let mut promoters = name_in_event(context, caller.principal());
-    if skips_soak {
+    if skips_soak && !context.cluster()?.identity.is_owner(&caller.login) {
         let Some(first) = first_promoter(moving, &changes, is_full)?.filter(|first| first != caller.principal()) else {
             let description = format!("asked to skip ahead with {}", moving.describe(&changes));
             let login = Some(Actor {

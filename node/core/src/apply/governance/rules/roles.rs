@@ -12,6 +12,7 @@ use crate::loosening::Loosening;
 use crate::namespace::{Governance, RoleAssignments};
 use crate::obstacles::{MIN_ROOT_ADMINS, can_be_met, count_people};
 use crate::outcome::Rejection;
+use crate::ownership;
 use crate::principal::{Principal, PrincipalKind};
 use crate::setting_name::explain_unsupported_pattern;
 use crate::state::StateView;
@@ -108,6 +109,9 @@ pub(crate) fn check_root_admins<'a>(
             field,
             format!("{given} admins of / given, 1 to {limit} are needed"),
         ));
+    }
+    if let Some(conflict) = ownership::find_conflict(&admins, identity) {
+        return Err(invalid_field(field, conflict));
     }
     if !has_person(admins.iter().copied(), identity) {
         let detail = "only machines given, which cannot approve: add a person or a group of people";

@@ -4,6 +4,7 @@
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
 use crate::cluster::ClusterRecord;
+use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
 use crate::namespace::{
     Channels, Governance, OmittedFields, PublishMode, RollbackMode, WarningMode, Workflow, effective_channels,
@@ -12,15 +13,15 @@ use crate::namespace::{
 use crate::outcome::Rejection;
 use crate::state::StateView;
 
-pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Rejection> {
+pub(crate) fn check_workflow(field: &str, workflow: Workflow, cluster_version: u16) -> Result<(), Rejection> {
     let Workflow {
         min_approvers,
         channels,
         max_keys_per_request,
         default_undo_window,
         max_undo_window,
+        require_approval,
         // Every value of these is valid.
-        require_approval: _,
         publish: _,
         rollback: _,
         warnings: _,
@@ -49,10 +50,14 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Reje
         );
         return Err(invalid_field(&format!("{field}.defaultUndoWindow"), detail));
     }
-    if (1..=limit).contains(&min_approvers) {
+    let least = u8::from(!Feature::UnreviewedRequests.is_in(cluster_version));
+    let detail = if !(least..=limit).contains(&min_approvers) {
+        format!("{min_approvers} given, it must be {least} to {limit}")
+    } else if min_approvers == 0 && require_approval {
+        "0 needs requireApproval: false in the same workflow".to_owned()
+    } else {
         return Ok(());
-    }
-    let detail = format!("{min_approvers} given, it must be 1 to {limit}");
+    };
     Err(invalid_field(&format!("{field}.minApprovers"), detail))
 }
 
@@ -119,7 +124,8 @@ fn check_workflow_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Resu
                 &ancestor.path,
             ));
         }
-        if omitted == OmittedFields::None && min_approvers < floor.min_approvers {
+        let only_sets_default = !floor.require_approval && floor.min_approvers == 1;
+        if omitted == OmittedFields::None && min_approvers < floor.min_approvers && !only_sets_default {
             let min = floor.min_approvers.to_string();
             return Err(below_floor_rejection("workflow.minApprovers", &min, &ancestor.path));
         }

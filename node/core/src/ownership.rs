@@ -1,0 +1,40 @@
+//! A cluster that one person runs. Review is off while [`Identity::owner`] is set, which ends for good once the root
+//! admins are two people.
+
+use crate::identity::Identity;
+use crate::obstacles::{MIN_ROOT_ADMINS, count_people};
+use crate::principal::Principal;
+
+/// Begins the comment of `cluster.initialised` in a cluster with an owner.
+pub const REVIEW_IS_OFF: &str = "review is off: ";
+/// The comment of the audit event with which the nodes turn review on.
+pub const REVIEW_IS_ON: &str = "review is on";
+
+/// Returns whether `admins` could review each other's changes. An owner with a shared login does not count.
+pub fn are_two_people<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
+    count_people(admins, &identity.without_owner()) >= MIN_ROOT_ADMINS
+}
+
+/// Explains why a cluster with an owner cannot have these root `admins`: they neither leave it to the owner, nor are
+/// enough for review.
+pub(crate) fn find_conflict(admins: &[&Principal], identity: &Identity) -> Option<String> {
+    let owner = identity.owner.as_ref()?;
+    if are_two_people(admins.iter().copied(), identity) {
+        return None;
+    }
+    let person = identity.resolve_person(owner);
+    if !admins.iter().any(|admin| identity.is_owner(admin)) {
+        return Some(format!(
+            "the owner {owner} must remain an admin of / until two people are"
+        ));
+    }
+    if identity.aliases.contains_key(owner) && !admins.contains(&&person) {
+        return Some(format!(
+            "the owner {owner} is an alias of {person}, who must be an admin of / too"
+        ));
+    }
+    let others = admins.iter().copied().filter(|admin| !identity.is_owner(admin));
+    (count_people(others, identity) > 0).then(|| {
+        format!("review needs two people, and the owner {owner} does not count as one; add a second personal account")
+    })
+}
