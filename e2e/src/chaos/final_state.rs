@@ -91,7 +91,7 @@ fn check_published(lines: &[String], published: &BTreeSet<String>) -> anyhow::Re
     let mut effects: BTreeMap<String, usize> = BTreeMap::new();
     for line in lines {
         let event: Value = serde_json::from_str(line).context("an event is JSON")?;
-        if event["action"] == "config.published"
+        if matches!(event["action"].as_str(), Some("config.published" | "config.unreviewed"))
             && let Some(id) = event["workflow"]["requestId"].as_str()
         {
             // The verifier has checked that the other keys of a change set follow its first.

@@ -68,7 +68,11 @@ fn check(audit: &[AuditEvent], reviewed: &BTreeMap<u64, Digest>) -> Result<(), S
             digest_approvers.insert(person);
         }
         let counted = digest_approvers.difference(digest_authors).count();
-        if event.action == AuditAction::ConfigPublished && counted < REQUIRED_APPROVALS {
+        let is_publication = matches!(
+            event.action,
+            AuditAction::ConfigPublished | AuditAction::ConfigUnreviewed
+        );
+        if is_publication && counted < REQUIRED_APPROVALS {
             return Err(format!("{} publishes {digest} after {counted} approvals", event.id));
         }
     }

@@ -312,6 +312,7 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
         AuditAction::RequestWithdrawn => ("RequestWithdrawn", "withdrew"),
         AuditAction::RequestSuperseded => ("RequestSuperseded", "came too late with"),
         AuditAction::ConfigPublished => ("RequestPublished", "published"),
+        AuditAction::ConfigUnreviewed if change.request.is_some() => ("RequestPublished", "published without review"),
         AuditAction::ConfigUnreviewed => ("WrittenWithoutReview", "wrote without review"),
         AuditAction::ConfigRolledBack => ("RolledBack", "rolled back"),
         AuditAction::ClusterInitialised
@@ -344,7 +345,7 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
         None => "a change of governance".to_owned(),
     };
     Some(EventSpec {
-        is_warning: change.action == AuditAction::ConfigUnreviewed,
+        is_warning: change.action == AuditAction::ConfigUnreviewed && change.request.is_none(),
         reason: reason.to_owned(),
         action: format!("{verb} {subject}{request_suffix} as {actor}"),
         note: format!("{actor} {verb} {subject}{request_suffix}"),
@@ -454,6 +455,8 @@ mod tests {
         );
         let wrote = "user:ada wrote without review a change of colour";
         assert_eq!(note("config.unreviewed", None).as_deref(), Some(wrote));
+        let published = "user:ada published without review a change of colour (publish request pr-7)";
+        assert_eq!(note("config.unreviewed", Some("pr-7")).as_deref(), Some(published));
         assert_eq!(note("draft.updated", None), None);
     }
 
