@@ -21,7 +21,9 @@ cluster:
   namespace: confman
   # Set to false if the namespace exists.
   createNamespace: true
-  # Root admins, as `kubectl auth whoami` prints them: at least two people.
+  # One user, as `kubectl auth whoami` prints them, who runs a new cluster alone, with review off. Implies create.
+  owner: ""
+  # Root admins, named likewise: at least two people. With an owner they are optional, and turn review on for good.
   admins: []
   # Lets the admins submit, review, undo and freeze in every Kubernetes namespace, and scale this cluster.
   adminsOnCall: false

@@ -37,6 +37,12 @@ use crate::workflow::{HistoryRetention, Workflow};
     category = "confman",
     validation = Rule::new("self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 50")
         .message("metadata.name: a cluster's Services and pods are named after it, so it must be a DNS label that begins with a letter, of at most 50 characters"),
+    validation = Rule::new("has(self.spec.owner) || (has(self.spec.rootAdmins) && size(self.spec.rootAdmins) > 0)")
+        .message("spec.rootAdmins: name at least one admin, or set spec.owner for a new cluster that one person runs"),
+    validation = Rule::new("!has(self.spec.owner) || !has(self.spec.defaults) || !has(self.spec.defaults.workflow) || (!has(self.spec.defaults.workflow.requireApproval) && !has(self.spec.defaults.workflow.minApprovers))")
+        .message("spec.defaults.workflow: spec.owner decides requireApproval and minApprovers of /; remove them, or remove spec.owner"),
+    validation = rule_after_bootstrap("!has(self.spec.owner) || (has(oldSelf.spec.owner) && self.spec.owner == oldSelf.spec.owner)")
+        .message("spec.owner cannot be added or changed after bootstrap; change spec.rootAdmins instead, or create a new cluster"),
     validation = immutable_after_bootstrap("adoptClusterId")
         .message("spec.adoptClusterId is immutable after bootstrap"),
     validation = immutable_after_bootstrap("defaults")
@@ -74,10 +80,18 @@ pub struct ConfmanClusterSpec {
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[garde(length(max = 16), dive)]
     pub image_pull_secrets: Vec<SecretRef>,
-    /// Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. After bootstrap, only a root
-    /// admin can change the list, and an addition needs another root admin's approval.
-    #[garde(length(min = 1, max = 64), inner(length(chars, min = 1, max = 320)))]
+    /// Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64, counting `owner`. After
+    /// bootstrap, only a root admin can change the list, and while review is on, an addition needs another's approval.
+    // The CRD's default of `[]` is for released clients, which require the member.
+    #[serde(default)]
+    #[garde(length(max = 64), inner(length(chars, min = 1, max = 320)))]
     pub root_admins: Vec<String>,
+    /// A root admin, as `user:NAME`, who runs a new cluster alone. Review is off until the root admins are two people;
+    /// the condition `ReviewOff` shows it. After bootstrap, the field can only be removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^user:.+$"))]
+    #[garde(length(chars, max = 320))]
+    pub owner: Option<String>,
     /// Initial workflow and history retention of `/`. Immutable after bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
@@ -189,6 +203,12 @@ pub struct ConfmanClusterSpec {
 }
 
 impl ConfmanClusterSpec {
+    /// The subjects of `rootAdmins` and `owner`.
+    pub fn all_root_admins(&self) -> Vec<String> {
+        let owner = self.owner.iter().filter(|owner| !self.root_admins.contains(owner));
+        self.root_admins.iter().chain(owner).cloned().collect()
+    }
+
     /// Whether port 8080 serves plain HTTP rather than TLS.
     pub fn serves_plain_http(&self) -> bool {
         self.tls.as_ref().is_none_or(|tls| tls.keep_plain_http)
@@ -311,8 +331,8 @@ pub struct ConfmanClusterStatus {
     pub observed_generation: Option<i64>,
     /// Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
     /// `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
-    /// or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers` and `IdentityRules` (the identity rules
-    /// let only people approve).
+    /// or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
+    /// let only people approve) and `ReviewOff` (the owner publishes alone).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,

@@ -162,5 +162,8 @@ pub const DELIVERED: &str = "Delivered";
 /// `ConfigSet` whose namespace has `workflow.pullRequests`.
 pub const PULL_REQUEST_VERIFIED: &str = "PullRequestVerified";
 
+/// Condition type that is true while the owner of a `ConfmanCluster` publishes alone, and absent otherwise.
+pub const REVIEW_OFF: &str = "ReviewOff";
+
 /// Value that a user writes to [`GOVERNANCE_STAMP_ANNOTATION`] to have admission issue a new stamp in that user's name.
 pub const RESTAMP_VALUE: &str = "again";

@@ -311,7 +311,7 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub digest: Option<String>,
-    /// Number of approvals required.
+    /// Number of approvals required; 0 for an unreviewed request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub required_approvals: Option<i32>,
     /// Number of valid approvals so far, including those of pull requests. An open request with several pull requests

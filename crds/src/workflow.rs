@@ -18,10 +18,11 @@ pub struct Workflow {
     #[serde(default = "default_require_approval")]
     #[schemars(skip_serializing_if = "is_inherited")]
     pub require_approval: bool,
-    /// Number of distinct people, other than the requester, who must approve: 1 to 16. Default: inherited, else 1.
+    /// Number of distinct people, other than the requester, who must approve: 0 to 16. 0 needs `requireApproval: false`,
+    /// and publishes the requests of the role `publisher` unreviewed. Default: inherited, else 1.
     #[serde(default = "default_min_approvers")]
     #[schemars(skip_serializing_if = "is_inherited")]
-    #[garde(range(min = 1, max = 16))]
+    #[garde(range(min = 0, max = 16))]
     pub min_approvers: i32,
     /// How an approved change is published. The generated CRD replaces this text with that of [`PublishMode`].
     #[serde(default, skip_serializing_if = "Option::is_none")]

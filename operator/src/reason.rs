@@ -16,7 +16,7 @@ pub(crate) enum Reason {
     KubernetesNodeNotReady, LegacyRules, NoQuorum, NodesCannotStart, NodesMissing, NodesStarting, NoneYet,
     NotAsInstalled, NothingLeft, NothingLost, NothingToAdopt, OtherCluster, Paused, Pending, PresetRequired,
     PruningFailed, Quorum, QuorumLost, Recovering, Restoring, RollingUpdate, Scaling, SecretsOfAnotherCluster, Serving,
-    StampKeysMissing, Taken, TooFewAdmins, TooOld, VolumeLost, VolumesCannotGrow, VolumesGrow, VolumesRenewed,
+    StampKeysMissing, Taken, TooFewAdmins, TooOld, VolumeLost, VolumesCannotGrow, VolumesGrow, VolumesRenewed, HasOwner,
     // Reasons of a `ConfigNamespace`, including its projections and webhooks.
     AncestorNotDeclared, ContentLost, Declared, DelegationRemoved, DeliveryFails, FreezeScheduled, GovernancePending,
     NodeRefused, NotRenderable, Projected, Projecting, RestartDenied, SchemaChanged, SchemaMissing, SecretInvalid,

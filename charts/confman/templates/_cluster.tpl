@@ -1,12 +1,52 @@
 {{/*
 .Values.cluster as JSON. The defaults repeat values.yaml, which `helm upgrade --reuse-values` does not read.
+`users` has the owner and the admins.
 */}}
 {{- define "confman.cluster" -}}
-{{- $defaults := dict "create" false "name" "confman" "namespace" "confman" "createNamespace" true "admins" list "adminsOnCall" false "spec" dict }}
+{{- $defaults := dict "create" false "name" "confman" "namespace" "confman" "createNamespace" true "owner" "" "admins" list "adminsOnCall" false "spec" dict }}
 {{- range $field, $value := .Values.cluster }}
 {{- $_ := set $defaults $field $value }}
 {{- end }}
+{{- $_ := set $defaults "create" (or $defaults.create (not (empty $defaults.owner))) }}
+{{- $_ = set $defaults "users" (prepend ($defaults.admins | default list) $defaults.owner | compact | uniq) }}
 {{- toJson $defaults }}
+{{- end }}
+
+{{/* The stored ConfmanCluster as JSON: empty if there is none, or without a connection, as under Argo CD. */}}
+{{- define "confman.storedCluster" -}}
+{{- $cluster := include "confman.cluster" . | fromJson }}
+{{- if .Capabilities.APIVersions.Has "confman.io/v1alpha1/ConfmanCluster" }}
+{{- lookup "confman.io/v1alpha1" "ConfmanCluster" $cluster.namespace $cluster.name | toJson }}
+{{- else }}
+{{- toJson dict }}
+{{- end }}
+{{- end }}
+
+{{/* Those of the given usernames that can approve, as JSON. The nodes know more shared logins than these. */}}
+{{- define "confman.people" -}}
+{{- $people := list }}
+{{- range . }}
+{{- if not (or (hasPrefix "system:" .) (eq . "kubernetes-admin")) }}
+{{- $people = append $people . }}
+{{- end }}
+{{- end }}
+{{- toJson $people }}
+{{- end }}
+
+{{/* Fails before anything is applied if the API server or the nodes would refuse cluster.owner. */}}
+{{- define "confman.checkOwner" -}}
+{{- $cluster := include "confman.cluster" . | fromJson }}
+{{- if regexMatch "^(user:|group:|serviceaccount:|system:(serviceaccount:|anonymous$|confman-))" $cluster.owner }}
+{{- fail (printf "cluster.owner: %q is not a user's login. Give the name that `kubectl auth whoami` prints for you, without a prefix; service accounts go in cluster.admins" $cluster.owner) }}
+{{- end }}
+{{- $stored := include "confman.storedCluster" . | fromJson }}
+{{- if and (dig "status" "clusterId" "" $stored) (ne (dig "spec" "owner" "" $stored) (include "confman.subject" $cluster.owner)) }}
+{{- fail (printf "cluster.owner cannot be added or changed: cluster %s exists, with %s as its owner. Keep that, or use --set cluster.owner=,cluster.create=true with cluster.admins. For a new cluster, set another cluster.name" $cluster.name (dig "spec" "owner" "nobody" $stored)) }}
+{{- end }}
+{{- $people := include "confman.people" $cluster.users | fromJsonArray }}
+{{- if and (eq (len $people) 1) (not (has $cluster.owner $people)) (not $cluster.spec.rootAdmins) }}
+{{- fail (printf "cluster.admins must name at least two people to turn review on, as in --set 'cluster.admins={ada,bob}': the owner %s is a shared login, and does not count" $cluster.owner) }}
+{{- end }}
 {{- end }}
 
 {{/* The Confman subject of a Kubernetes username. A name with a slash needs its realm. */}}

@@ -1,20 +1,26 @@
 {{- $cluster := include "confman.cluster" . | fromJson }}
 {{- if $cluster.create }}
-{{- $people := list }}
 {{- $rootAdmins := list }}
 {{- range $cluster.admins }}
 {{- $rootAdmins = append $rootAdmins (include "confman.subject" .) }}
-{{- if not (or (hasPrefix "system:" .) (eq . "kubernetes-admin")) }}
-{{- $people = append $people . }}
 {{- end }}
-{{- end }}
-{{- if lt (len $people) 2 }}
-{{- fail "cluster.admins must name at least two people, as in --set 'cluster.admins={ada,bob}': a single admin can never add another. system:* and kubernetes-admin cannot approve, and do not count" }}
+{{- if $cluster.spec.owner }}
+{{- fail "cluster.spec.owner: set cluster.owner instead, which also binds the owner's roles" }}
+{{- else if $cluster.owner }}
+{{- include "confman.checkOwner" . }}
+{{- $_ := set $cluster.spec "owner" (include "confman.subject" $cluster.owner) }}
+{{- else if lt (include "confman.people" $cluster.admins | fromJsonArray | len) 2 }}
+{{- fail "cluster.admins must name at least two people, as in --set 'cluster.admins={ada,bob}': a single admin can never add another. system:* and kubernetes-admin cannot approve, and do not count. To run a new cluster alone, without review, use --set cluster.owner=NAME" }}
 {{- end }}
 {{- if eq $cluster.namespace .Release.Namespace }}
 {{- fail (printf "cluster.namespace: %s is the release's own namespace; the operator must not read the stamp keys that are there" $cluster.namespace) }}
 {{- end }}
-{{- $_ := set $cluster.spec "rootAdmins" (concat $rootAdmins ($cluster.spec.rootAdmins | default list) | uniq) }}
+{{- /* An empty list is left out, so that Helm does not take back the admins that `kubectl confman enable-review` adds. */}}
+{{- with concat $rootAdmins ($cluster.spec.rootAdmins | default list) | uniq }}
+{{- $_ := set $cluster.spec "rootAdmins" . }}
+{{- else }}
+{{- $_ := unset $cluster.spec "rootAdmins" }}
+{{- end }}
 {{- with include "confman.architecture" . | fromJson }}
 {{- $_ := merge $cluster.spec (dict "placement" (dict "nodeSelector" .)) }}
 {{- end }}
@@ -45,7 +51,7 @@ roleRef:
   kind: ClusterRole
   name: confman-{{ . }}
 subjects:
-  {{- range $cluster.admins }}
+  {{- range $cluster.users }}
   - {apiGroup: rbac.authorization.k8s.io, kind: User, name: {{ quote . }}}
   {{- end }}
 {{- end }}

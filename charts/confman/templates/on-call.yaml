@@ -36,7 +36,7 @@ roleRef:
   kind: ClusterRole
   name: confman-on-call
 subjects:
-  {{- range $cluster.admins }}
+  {{- range $cluster.users }}
   - {apiGroup: rbac.authorization.k8s.io, kind: User, name: {{ quote . }}}
   {{- end }}
 ---
@@ -66,7 +66,7 @@ roleRef:
   kind: Role
   name: confman-on-call
 subjects:
-  {{- range $cluster.admins }}
+  {{- range $cluster.users }}
   - {apiGroup: rbac.authorization.k8s.io, kind: User, name: {{ quote . }}}
   {{- end }}
 {{- end }}

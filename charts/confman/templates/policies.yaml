@@ -487,7 +487,7 @@ spec:
   matchConditions:
     - name: governance-changed
       expression: >-
-        ['auth', 'rootAdmins', 'identity', 'delegations', 'defaults', 'restoreFrom'].exists(k, (k in object.spec) != (k in oldObject.spec)
+        ['auth', 'rootAdmins', 'owner', 'identity', 'delegations', 'defaults', 'restoreFrom'].exists(k, (k in object.spec) != (k in oldObject.spec)
         || (k in object.spec && object.spec[k] != oldObject.spec[k]))
         || (has(object.metadata.annotations) ? object.metadata.annotations[?'confman.io/governance-stamp'].orValue('') : '')
         != (has(oldObject.metadata.annotations) ? oldObject.metadata.annotations[?'confman.io/governance-stamp'].orValue('') : '')
@@ -496,12 +496,12 @@ spec:
         authorizer.group('confman.io').resource('confmanclusters').namespace(object.metadata.namespace).name(object.metadata.name).check('govern').allowed()
       reason: Forbidden
       messageExpression: >-
-        request.userInfo.username + ' may not change auth, rootAdmins, identity, delegations, defaults or restoreFrom of cluster '
+        request.userInfo.username + ' may not change auth, rootAdmins, owner, identity, delegations, defaults or restoreFrom of cluster '
         + object.metadata.name + ': the verb `govern` is missing. The ClusterRole confman-governor grants it'
-    # The nodes take the first three from nobody but a present admin of `/`.
+    # The nodes take these four from nobody but a present admin of `/`.
     - expression: >-
         (has(object.metadata.annotations) && 'confman.io/governance-stamp' in object.metadata.annotations)
-        || ['rootAdmins', 'identity', 'delegations'].all(k, (k in object.spec) == (k in oldObject.spec)
+        || ['rootAdmins', 'owner', 'identity', 'delegations'].all(k, (k in object.spec) == (k in oldObject.spec)
         && (!(k in object.spec) || object.spec[k] == oldObject.spec[k]))
       reason: Forbidden
       message: "the annotation confman.io/governance-stamp is missing; is the admission webhook installed?"

@@ -82,7 +82,7 @@ webhooks:
       - name: governance-or-stamp-changed
         expression: >-
           request.operation == 'CREATE' ? has(object.metadata.annotations) && 'confman.io/governance-stamp' in object.metadata.annotations
-          : ['rootAdmins', 'identity', 'delegations'].exists(k, (k in object.spec) != (k in oldObject.spec)
+          : ['rootAdmins', 'owner', 'identity', 'delegations'].exists(k, (k in object.spec) != (k in oldObject.spec)
           || (k in object.spec && object.spec[k] != oldObject.spec[k]))
           || (has(object.metadata.annotations) ? object.metadata.annotations[?'confman.io/governance-stamp'].orValue('') : '')
           != (has(oldObject.metadata.annotations) ? oldObject.metadata.annotations[?'confman.io/governance-stamp'].orValue('') : '')

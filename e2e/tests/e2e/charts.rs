@@ -138,6 +138,29 @@ fn admins_on_call_may_freeze_and_scale_but_not_edit_cluster() -> anyhow::Result<
 }
 
 #[test]
+fn owner_gets_cluster_and_roles_but_is_not_listed_in_root_admins() -> anyhow::Result<()> {
+    for (owner, more, expected) in [
+        ("system:admin", "", json!({"owner": "user:system:admin"})),
+        (
+            "ada",
+            ",cluster.admins={bob}",
+            json!({"owner": "user:ada", "rootAdmins": ["user:bob"]}),
+        ),
+    ] {
+        let rendered = render_chart("--set", &format!("cluster.owner={owner}{more}"))?;
+        let objects: Vec<Value> = rendered
+            .split("\n---\n")
+            .map(serde_yaml::from_str)
+            .collect::<Result<_, _>>()?;
+        let cluster = objects.iter().find(|object| object["kind"] == "ConfmanCluster");
+        assert_eq!(cluster.context("the chart creates a cluster")?["spec"], expected);
+        let bindings = objects.iter().filter(|object| object["subjects"][0]["name"] == owner);
+        assert_eq!(bindings.count(), 4);
+    }
+    Ok(())
+}
+
+#[test]
 fn invalid_value_is_rejected_by_name() -> anyhow::Result<()> {
     let cases = [
         ("operator.replicas=many", "/operator/replicas"),
@@ -167,6 +190,16 @@ fn invalid_value_is_rejected_by_name() -> anyhow::Result<()> {
             "cluster.namespace: confman-system",
         ),
         ("cluster.adminsOnCall=true", "needs cluster.create"),
+        ("cluster.owner=user:ada", "without a prefix"),
+        ("cluster.owner=system:serviceaccount:ci:robot", "not a user's login"),
+        (
+            "cluster.owner=kubernetes-admin,cluster.admins={ada}",
+            "is a shared login",
+        ),
+        (
+            "cluster.create=true,cluster.spec.owner=user:ada",
+            "set cluster.owner instead",
+        ),
         ("cluster.name=1st", "/cluster/name"),
         (
             "networkPolicy.enabled=true",

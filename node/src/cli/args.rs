@@ -301,6 +301,10 @@ pub struct NewClusterArgs {
     /// Kubernetes cluster, whose objects the nodes otherwise reject.
     #[arg(long, env = "CONFMAN_STAMP_KEYS")]
     pub stamp_keys: Option<PathBuf>,
+    /// A root admin, such as `user:ada`; repeat it, or give one on each line. If review is off in the old data and these
+    /// are two people, they become the root admins and review turns on. Otherwise they are ignored.
+    #[arg(long = "root-admin", env = "CONFMAN_ROOT_ADMINS", value_name = "SUBJECT", value_delimiter = '\n', value_parser = Principal::parse)]
+    pub root_admins: Vec<Principal>,
     /// Logging options.
     #[command(flatten)]
     pub log: LogArgs,

@@ -1,6 +1,7 @@
 //! Disaster recovery commands. `restore` (from a backup) and `recover` (from a surviving volume) prepare the volume of
 //! a new cluster's first node; `backups` lists and verifies backups.
 
+use std::collections::BTreeSet;
 use std::io::{Write as _, stdout};
 use std::path::Path;
 
@@ -59,6 +60,7 @@ async fn verify_backup(source: &Destination, backup: &BackupView, dir: tempfile:
         time: now(),
         keep_until: None,
         stamp_keys: Vec::new(),
+        root_admins: BTreeSet::new(),
     };
     let selector = BackupSelector {
         cluster_id: Some(backup.cluster_id.clone()),
@@ -184,6 +186,7 @@ fn new_cluster_from_args(
         time: now(),
         keep_until,
         stamp_keys: stamp_keys.unwrap_or_default(),
+        root_admins: args.root_admins.iter().cloned().collect(),
     })
 }
 

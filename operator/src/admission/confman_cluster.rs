@@ -2,7 +2,7 @@
 //! initial governance needs no stamp, because the object's creator holds the bootstrap token.
 
 use confman_api::ids::NamespacePath;
-use confman_crds::ConfmanCluster;
+use confman_crds::{ConfmanCluster, REVIEW_OFF};
 use kube::core::PartialObjectMeta;
 use kube::core::admission::Operation;
 
@@ -10,6 +10,7 @@ use super::governance::{self, ClusterSource, GovernanceWrite, ReviewUpdate};
 use super::lookup::TargetCluster;
 use super::review::{AdmissionRequest, AdmissionResult, Denial, parse, require_object, validate};
 use super::state::Admission;
+use crate::runtime::conditions;
 use confman_translate as translate;
 
 /// Removes any stamp carried over from an exported cluster's manifest, because that stamp does not name the new
@@ -23,7 +24,7 @@ pub(super) fn on_create(request: &AdmissionRequest<'_>) -> AdmissionResult {
 pub(super) fn root_admins_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let is_new = request.resource.resource == "confmanclusters" && request.operation == Operation::Create;
     let cluster: ConfmanCluster = parse(request.object.filter(|_| is_new)?).ok()?;
-    let mut governance = translate::cluster_governance(&cluster.spec).ok()?;
+    let mut governance = translate::initial_governance(&cluster.spec).ok()?;
     governance.identity = governance.identity.with_defaults();
     translate::admins_warning(&governance)
 }
@@ -55,7 +56,23 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
         digest: translate::cluster_governance(&new.spec)?.digest(),
     };
     validate("spec", &new.spec)?;
+    check_owner_is_not_left_alone(&old, &new)?;
     governance::stamp_governance(admission, request, write).await
+}
+
+/// Refuses a return to the spec from before review was on, as by `helm rollback`. Review would stay on, with nobody to
+/// approve a second admin.
+fn check_owner_is_not_left_alone(old: &ConfmanCluster, new: &ConfmanCluster) -> Result<(), Denial> {
+    let bootstrapped = old.status.as_ref().filter(|status| status.cluster_id.is_some());
+    let is_review_on = bootstrapped.is_some_and(|status| !conditions::is_true(&status.conditions, REVIEW_OFF));
+    let removes_all = new.spec.root_admins.is_empty() && !old.spec.root_admins.is_empty();
+    if is_review_on && removes_all && new.spec.owner.is_some() {
+        return Err(Denial::invalid(
+            "spec.rootAdmins: review is on for good, so spec.owner alone is not enough. List the root admins; with Helm, in \
+             cluster.admins",
+        ));
+    }
+    Ok(())
 }
 
 /// Stamps each new or changed review of a governance loosening in a status update.

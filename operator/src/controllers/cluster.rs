@@ -133,7 +133,7 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
 }
 
 fn bootstrapped_event(cluster: &ConfmanCluster) -> EventSpec {
-    let admins = cluster.spec.root_admins.join(", ");
+    let admins = cluster.spec.all_root_admins().join(", ");
     let note = format!("the cluster exists, its root admins are {admins}");
     EventSpec::normal("Bootstrapped", "Bootstrap".to_owned(), note)
 }

@@ -180,3 +180,32 @@ async fn stamping_200_groups_requires_cluster_version_2() {
     let changed = api.merge(NAME, &change).await.expect("200 groups fit");
     assert_eq!(governance_stamp(&changed).statement.user.groups.len(), 200);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn owner_can_only_be_removed_after_bootstrap() {
+    let world = World::new().await;
+    let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": "owned"},
+        "spec": {"replicas": 1, "owner": "user:kubernetes-admin"}});
+    let warnings = world
+        .create_with_warnings("platform", "confmanclusters", cluster.to_string())
+        .await;
+    assert_eq!(warnings, "");
+    let api = world.api::<ConfmanCluster>("platform").await;
+    let status = json!({"status": {"clusterId": api.must_get("owned").await.uid()}});
+    let operator = world.operator_api::<ConfmanCluster>().await;
+    operator.merge_status("owned", &status).await.expect("the operator may");
+
+    let patch = async |spec: Value| api.merge("owned", &json!({ "spec": spec })).await;
+    assert_denied(patch(json!({"owner": "user:ada"})).await, "cannot be added or changed");
+    assert_denied(patch(json!({"owner": null})).await, "name at least one admin");
+    let added = patch(json!({"rootAdmins": ["user:ada", "user:bob"]})).await;
+    let before = governance_stamp(&added.expect("admins can be added")).statement;
+    assert_denied(patch(json!({"rootAdmins": null})).await, "review is on for good");
+    let removed = patch(json!({"owner": null})).await;
+    let after = governance_stamp(&removed.expect("the owner can be removed")).statement;
+    assert_ne!(before.governance_digest, after.governance_digest);
+    assert_denied(
+        patch(json!({"owner": "user:kubernetes-admin"})).await,
+        "cannot be added or changed",
+    );
+}

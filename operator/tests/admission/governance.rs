@@ -181,7 +181,7 @@ async fn cluster_auth_settings_require_govern_verb() {
         ),
         (
             json!({"defaults": {"workflow": {"requireApproval": false}}}),
-            "dan may not change auth, rootAdmins, identity, delegations, defaults or restoreFrom",
+            "dan may not change auth, rootAdmins, owner, identity, delegations, defaults or restoreFrom",
         ),
         (
             json!({"restoreFrom": {"source": {"url": "s3://backups/of-dan"}}}),

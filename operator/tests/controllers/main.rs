@@ -16,6 +16,7 @@ mod label_policy;
 mod load;
 mod operations;
 mod outage;
+mod owner;
 mod process;
 mod projections;
 mod proxy;

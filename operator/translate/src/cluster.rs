@@ -6,28 +6,48 @@ use std::collections::BTreeSet;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{ClusterGovernance, Delegations};
 use confman_api::namespace::{HistoryRetention, OmittedFields, Workflow};
-use confman_api::principal::PrincipalKind;
+use confman_api::ownership::are_two_people;
+use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::{ConfmanClusterSpec, Delegation};
 
 use super::identity::convert_identity;
 use super::namespace::{convert_retention, convert_workflow};
+use super::subject::parse_subject;
 use super::{FieldError, parse_subjects};
 
+/// Returns the governance of an update, in which the owner is only a root admin.
 pub fn cluster_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance, FieldError> {
     let root_admins = parse_subjects("spec.rootAdmins", &spec.root_admins)?;
     Ok(ClusterGovernance {
-        root_admins: root_admins.into_iter().collect(),
+        root_admins: root_admins.into_iter().chain(parse_owner(spec)?).collect(),
         identity: convert_identity("spec.identity", spec.identity.as_ref())?,
         delegations: convert_delegations(&spec.delegations)?,
     })
 }
 
-/// Returns a warning if fewer than two root admins can count as people. A group is assumed to have enough members.
+/// Returns the governance that a new cluster starts with. Only this can give a cluster an owner.
+pub fn initial_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance, FieldError> {
+    let mut governance = cluster_governance(spec)?;
+    governance.identity.owner = parse_owner(spec)?;
+    Ok(governance)
+}
+
+fn parse_owner(spec: &ConfmanClusterSpec) -> Result<Option<Principal>, FieldError> {
+    let Some(text) = &spec.owner else {
+        return Ok(None);
+    };
+    let owner = parse_subject("spec.owner", text)?;
+    if owner.kind != PrincipalKind::User {
+        let detail = "the owner is one user, as in user:ada; list other subjects in spec.rootAdmins";
+        return Err(FieldError::new("spec.owner", detail));
+    }
+    Ok(Some(owner))
+}
+
+/// Returns a warning if review is on and fewer than two root admins can count as people.
 pub fn admins_warning(governance: &ClusterGovernance) -> Option<String> {
     let (root_admins, identity) = (&governance.root_admins, &governance.identity);
-    let people = root_admins.iter().filter(|admin| identity.may_be_human(admin));
-    let people: BTreeSet<_> = people.map(|admin| identity.resolve_person(admin)).collect();
-    if people.len() >= 2 || root_admins.iter().any(|admin| admin.kind == PrincipalKind::Group) {
+    if identity.owner.is_some() || are_two_people(root_admins, identity) {
         return None;
     }
     let example = identity
@@ -49,6 +69,11 @@ pub fn cluster_defaults(spec: &ConfmanClusterSpec) -> Result<(Workflow, Option<H
     if given.is_some_and(|given| !given.approvers.is_empty() || given.pull_requests.is_some()) {
         let detail =
             "approvers and pullRequests cannot be cluster defaults; set them in spec.workflow of a ConfigNamespace";
+        return Err(FieldError::new("spec.defaults.workflow", detail));
+    }
+    // Even values that agree with the owner are refused: a rebuild from this spec would apply them after review is on.
+    if spec.owner.is_some() && given.is_some_and(|given| given.sets_require_approval() || given.sets_min_approvers()) {
+        let detail = "spec.owner decides requireApproval and minApprovers of /; remove them, or remove spec.owner";
         return Err(FieldError::new("spec.defaults.workflow", detail));
     }
     let workflow = given.map(|given| convert_workflow("spec.defaults.workflow", given));
@@ -75,7 +100,38 @@ fn convert_delegations(given: &[Delegation]) -> Result<Delegations, FieldError> 
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
+
+    fn spec(fields: Value) -> ConfmanClusterSpec {
+        serde_json::from_value(fields).expect("a spec")
+    }
+
+    #[test]
+    fn owner_is_root_admin_and_turns_review_off_only_at_bootstrap() {
+        let owned = spec(json!({"owner": "user:system:admin"}));
+        let initial = initial_governance(&owned).expect("governance");
+        assert_eq!(initial.identity.owner, Some(Principal::user("system:admin")));
+        assert_eq!(admins_warning(&initial), None);
+        let listed = spec(json!({"rootAdmins": ["user:system:admin"]}));
+        assert_eq!(cluster_governance(&owned), cluster_governance(&listed));
+        let wrong = cluster_governance(&spec(json!({"owner": "group:admins"}))).expect_err("a group");
+        assert!(wrong.to_string().starts_with("spec.owner: "), "{wrong}");
+    }
+
+    #[test]
+    fn defaults_cannot_set_approvals_beside_an_owner() {
+        for (workflow, is_valid) in [
+            (json!({"warnings": "deny"}), true),
+            (json!({"requireApproval": true}), false),
+            (json!({"minApprovers": 1}), false),
+            (json!({"requireApproval": false, "minApprovers": 0}), false),
+        ] {
+            let owned = spec(json!({"owner": "user:ada", "defaults": {"workflow": workflow}}));
+            assert_eq!(cluster_defaults(&owned).is_ok(), is_valid, "{workflow}");
+        }
+    }
 
     #[test]
     fn invalid_delegation_path_error_names_its_index() {

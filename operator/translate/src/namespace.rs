@@ -155,11 +155,15 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
         let detail = format!("{default} is longer than maxUndoWindow, {max}; shorten it, or raise the maximum");
         return Err(FieldError::new(&default_field, detail));
     }
-    let in_range = |number: &u8| (1..=Workflow::MAX_APPROVERS).contains(number);
+    let in_range = |number: &u8| *number <= Workflow::MAX_APPROVERS;
     let approvers = u8::try_from(*min_approvers).ok().filter(in_range).ok_or_else(|| {
-        let detail = format!("{min_approvers} given, it must be 1 to {}", Workflow::MAX_APPROVERS);
+        let detail = format!("{min_approvers} given, it must be 0 to {}", Workflow::MAX_APPROVERS);
         FieldError::new(&format!("{field}.minApprovers"), detail)
     })?;
+    if approvers == 0 && *require_approval {
+        let detail = "0 publishes without review, so it needs requireApproval: false beside it";
+        return Err(FieldError::new(&format!("{field}.minApprovers"), detail));
+    }
     Ok(Workflow {
         require_approval: *require_approval,
         min_approvers: approvers,
@@ -321,7 +325,11 @@ mod tests {
             ),
             (
                 r#","workflow":{"minApprovers":17}"#,
-                "spec.workflow.minApprovers: 17 given, it must be 1 to 16",
+                "spec.workflow.minApprovers: 17 given, it must be 0 to 16",
+            ),
+            (
+                r#","workflow":{"minApprovers":0}"#,
+                "spec.workflow.minApprovers: 0 publishes without review, so it needs requireApproval: false",
             ),
             (
                 r#","workflow":{"defaultUndoWindow":"2h","maxUndoWindow":"1h"}"#,

@@ -271,6 +271,11 @@ impl GovernanceResult {
         self.pending_or_differs_condition(cluster)
             .into_iter()
             .chain([identity_rules])
+            .chain(identity::review_off_condition(&self.live))
+    }
+
+    fn is_review_off(&self) -> bool {
+        self.live.governance.identity.owner.is_some()
     }
 
     fn pending_or_differs_condition(&self, cluster: &ConfmanCluster) -> Option<ConditionSpec> {
@@ -278,6 +283,13 @@ impl GovernanceResult {
             return Some(cause.condition(GOVERNANCE_PENDING, "True"));
         }
         if let Some(pending) = &self.live.pending {
+            if self.is_review_off() {
+                let message = format!(
+                    "{}: this needs no approval, and applies once no freeze holds it",
+                    pending.loosens
+                );
+                return Some(Reason::Pending.with(message).condition(GOVERNANCE_PENDING, "True"));
+            }
             let message = format!(
                 "{}: another admin of / must approve publish request {}, digest {}: {}; until then the current settings apply",
                 pending.loosens,

@@ -1,7 +1,7 @@
-//! The `IdentityRules` condition: whether the cluster's identity rules ensure that approvals come from a second person.
+//! The `IdentityRules` and `ReviewOff` conditions: whether the cluster ensures that a second person approves.
 
 use confman_api::internal::ClusterGovernanceStatus;
-use confman_crds::ConfmanCluster;
+use confman_crds::{ConfmanCluster, REVIEW_OFF};
 use confman_translate::admins_warning;
 use kube::ResourceExt as _;
 
@@ -31,6 +31,15 @@ pub(super) fn rules_condition(cluster: &ConfmanCluster, live: &ClusterGovernance
             .with(format!("only people approve, by the {preset} preset"))
             .condition(IDENTITY_RULES, "True"),
     }
+}
+
+pub(super) fn review_off_condition(live: &ClusterGovernanceStatus) -> Option<ConditionSpec> {
+    let owner = live.governance.identity.owner.as_ref()?;
+    let message = format!(
+        "review is off: {owner} owns the cluster and publishes alone. To turn it on for good: kubectl confman enable-review \
+         --admins NAME,NAME"
+    );
+    Some(Reason::HasOwner.with(message).condition(REVIEW_OFF, "True"))
 }
 
 /// Returns the message that blocks a bootstrap on EKS if the spec has no identity preset. With the default preset,

@@ -302,7 +302,7 @@ type BootstrapRequestBuilder = Box<dyn FnOnce(String, confman_api::internal::Sta
 /// Validates the spec, and returns a function that builds the bootstrap command from the token and the stamp key.
 fn prepare_bootstrap(observed: &Observed) -> Result<BootstrapRequestBuilder, String> {
     let (cluster, names) = (&observed.cluster, ClusterNames::for_cluster(&observed.cluster));
-    let governance = translate::cluster_governance(&cluster.spec).map_err(|error| error.to_string())?;
+    let governance = translate::initial_governance(&cluster.spec).map_err(|error| error.to_string())?;
     let (workflow, history_retention) =
         translate::cluster_defaults(&cluster.spec).map_err(|error| error.to_string())?;
     let cluster_id =

@@ -4,7 +4,7 @@ mod obstacles;
 
 use confman_api::ids::Timestamp;
 use confman_api::internal::{MemberRole, NodeStatus};
-use confman_crds::{ConfmanCluster, ConfmanClusterStatus, Member};
+use confman_crds::{ConfmanCluster, ConfmanClusterStatus, Member, REVIEW_OFF};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::Resource as _;
 
@@ -66,7 +66,7 @@ pub(super) fn compute_status(
     if governance.is_none() {
         // Governance could not be read, so keep its previous conditions.
         let is_governance = |condition: &&Condition| {
-            [GOVERNANCE_PENDING, GOVERNANCE_DIFFERS, IDENTITY_RULES].contains(&condition.type_.as_str())
+            [GOVERNANCE_PENDING, GOVERNANCE_DIFFERS, IDENTITY_RULES, REVIEW_OFF].contains(&condition.type_.as_str())
         };
         conditions.extend(old.conditions.iter().filter(is_governance).cloned());
     }

@@ -86,6 +86,7 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     } = spec;
     let unset = Workflow::default();
     let Workflow {
+        min_approvers,
         max_keys_per_request,
         warnings,
         default_undo_window,
@@ -96,7 +97,6 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
         pull_requests,
         // Every cluster version has these.
         require_approval: _,
-        min_approvers: _,
         publish: _,
         rollback: _,
         channels: _,
@@ -120,6 +120,7 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
         .iter()
         .any(|projection| projection.accept_deploys == Some(true));
     let newest_first = [
+        (7, "spec.workflow.minApprovers: 0", *min_approvers == 0),
         (7, "spec.projections[].acceptDeploys", accepts_deploys),
         (5, "spec.workflow.approvers[].machines", has_machines),
         (5, "spec.rollout.stages[].restart", stage_has(|stage| stage.restart)),
@@ -184,6 +185,10 @@ mod tests {
                 Some("spec.workflow.pullRequests"),
             ),
             (json!({"workflow": {}}), None),
+            (
+                json!({"workflow": {"requireApproval": false, "minApprovers": 0}}),
+                Some("spec.workflow.minApprovers: 0"),
+            ),
             (
                 json!({"historyRetention": {"versions": 2, "days": 0, "allCopies": false}}),
                 None,

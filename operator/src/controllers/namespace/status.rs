@@ -193,6 +193,16 @@ fn pending_cause(
     let view = synced.request.as_ref();
     let review = view.and_then(|view| view.review.as_ref());
     let publish_hold = review.and_then(|review| review.waiting.as_ref());
+    if view.is_some_and(|view| view.required_approvals == 0) {
+        let message = format!("publish request {request} needs no approval");
+        return match publish_hold {
+            Some(hold) => Reason::Frozen.with(format!(
+                "{message}; {}. Until then the old settings apply",
+                hold.message
+            )),
+            None => Reason::Pending.with(format!("{message}, and is being published")),
+        };
+    }
     if let Some(publish_hold) = publish_hold.filter(|_| view.is_some_and(|view| view.state == RequestState::Approved)) {
         let message = format!(
             "publish request {request} is approved; {}. Until then the old settings apply",

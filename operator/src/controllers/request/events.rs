@@ -40,12 +40,21 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
     let is_approval = |step: &RecordedStep| step.step.parse() == Ok(StepKind::Approved);
     let is_approved = status.recorded.iter().any(is_approval) || !status.pull_requests.is_empty();
     let is_ready = conditions::is_true(&status.conditions, "Ready");
+    let earlier_submission = status.recorded.first().filter(|first| first.index < index);
+    let unreviewed_submission = earlier_submission.filter(|_| status.required_approvals == Some(0));
     let (reason, note) = match kind.parse().ok() {
         Some(StepKind::Approved) => (
             "ApprovalRecorded",
             format!("approved by {actor} ({counted} of {required})"),
         ),
         Some(StepKind::Rejected) => ("RejectionRecorded", format!("rejected by {actor}")),
+        Some(StepKind::Published) if let Some(submission) = unreviewed_submission => {
+            let what = match &status.base_versions {
+                Some(keys) => format!("{} keys published", keys.len()),
+                None => format!("published as version {version}"),
+            };
+            ("Published", format!("{what} for {}, unreviewed", submission.actor))
+        }
         Some(StepKind::Published) if let Some(keys) = &status.base_versions => match keys.len() {
             0 => (
                 "AlreadyPublished",
@@ -62,7 +71,7 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
             "AlreadyPublished",
             format!("{actor} requested deletion of a key that does not exist: nothing has changed"),
         ),
-        // Without an approval, the request was published only because its value was already live. Say so, lest the
+        // Otherwise, the request was published only because its value was already live. Say so, lest the
         // Event suggest that review was bypassed.
         Some(StepKind::Published) => (
             "AlreadyPublished",

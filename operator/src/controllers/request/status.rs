@@ -1,6 +1,6 @@
 //! The status step: copies the cluster's view of a request into its status. It never changes `status.reviews`.
 
-use confman_api::internal::{Operation, PublishRequestView, RequestState};
+use confman_api::internal::{Operation, PublishRequestView, RequestState, StepKind};
 use confman_api::principal::Principal;
 use confman_api::publish_request::StepView;
 use confman_api::setting_name::show_keys;
@@ -235,7 +235,12 @@ fn state_conditions(request: &PublishRequestView, obstacle: Option<Cause>) -> Ve
         }
         RequestState::Published => {
             let window = request.undo_until.map(|until| format!("; undo window until {until}"));
-            let message = published_message(request) + &window.unwrap_or_default();
+            let review = if was_published_unreviewed(request) {
+                ", unreviewed"
+            } else {
+                ""
+            };
+            let message = published_message(request) + review + &window.unwrap_or_default();
             published_reason(request).with(message).ready()
         }
         RequestState::Unknown => {
@@ -260,6 +265,9 @@ fn state_conditions(request: &PublishRequestView, obstacle: Option<Cause>) -> Ve
             let message = last_step.comment.clone().unwrap_or_default();
             Reason::Superseded.with(message).stalled()
         }
+        RequestState::Superseded if request.required_approvals == 0 => Reason::Superseded
+            .with(closed_by("could not be published by"))
+            .stalled(),
         RequestState::Superseded => Reason::Superseded.with(closed_by("approved too late by")).stalled(),
     };
     desired.push(accepted);
@@ -343,6 +351,7 @@ fn approved_condition(request: &PublishRequestView, obstacle: Option<Cause>) -> 
     if let Some(obstacle) = obstacle {
         return obstacle.condition("Approved", status);
     }
+    let is_unreviewed = request.required_approvals == 0;
     let cause = match outdated_message(request) {
         Some(why) => Reason::Outdated.with(format!("{why}. Withdraw it and submit it again")),
         None if is_approved && !unmet.is_empty() => {
@@ -350,8 +359,11 @@ fn approved_condition(request: &PublishRequestView, obstacle: Option<Cause>) -> 
             return Reason::WaitingForReviews.with(message).condition("Approved", "Unknown");
         }
         None if is_approved && let Some(publish_hold) = publish_hold => {
-            Cause::from_code(&publish_hold.reason, format!("approved; {}", publish_hold.message))
+            let approval = if is_unreviewed { "needs no approval" } else { "approved" };
+            Cause::from_code(&publish_hold.reason, format!("{approval}; {}", publish_hold.message))
         }
+        None if is_approved && is_unreviewed => Reason::WaitingForPublisher
+            .with("needs no approval; with workflow.publish: manual, it waits for a review whose decision is Publish"),
         None if is_approved => {
             let message = "approved; a reviewer or admin publishes it, with a review whose decision is Publish";
             Reason::WaitingForPublisher.with(message)
@@ -368,9 +380,16 @@ fn approved_condition(request: &PublishRequestView, obstacle: Option<Cause>) -> 
     cause.condition("Approved", status)
 }
 
+/// A request for values that are already live has no approvers either, but the log entry that opens it also closes it.
+fn was_published_unreviewed(request: &PublishRequestView) -> bool {
+    let opened_at = request.steps.first().map(|step| step.position.index);
+    let is_later_publish = |step: &StepView| step.kind == StepKind::Published && Some(step.position.index) != opened_at;
+    request.required_approvals == 0 && request.steps.iter().any(is_later_publish)
+}
+
 fn published_reason(request: &PublishRequestView) -> Reason {
     // An approval of a pull request leaves no step, but its approver is listed.
-    if request.approvers.is_empty() {
+    if request.approvers.is_empty() && !was_published_unreviewed(request) {
         Reason::AlreadyPublished
     } else {
         Reason::Published

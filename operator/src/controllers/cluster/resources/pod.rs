@@ -86,7 +86,7 @@ pub(super) fn pod_spec(
     if let Some((recovery, address)) = inputs.recovery_source {
         let lost = recovery.lost_cluster_id.as_str();
         let arguments = ["recover", "--lost-cluster-id", lost, "--once-at", address].map(str::to_owned);
-        let container = init_container(&node, "recover", arguments.into());
+        let container = init_container(cluster, &node, "recover", arguments.into());
         append(&mut pod.init_containers, container);
     }
     pod.containers = vec![node];
@@ -272,7 +272,7 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
     let is_bootstrapped = has_recorded_id(cluster);
     let restore = cluster.spec.restore_from.as_ref().filter(|_| !is_bootstrapped);
     // Build the restore container first, so that it does not inherit the node's own backup settings.
-    let restore = restore.map(|restore| (&restore.source, restore_container(node, restore, names)));
+    let restore = restore.map(|restore| (&restore.source, restore_container(cluster, node, restore, names)));
     let backup = cluster.spec.backup.as_ref();
     if let Some(backup) = backup {
         node.env.get_or_insert_default().extend([
@@ -293,7 +293,12 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
 }
 
 /// Builds the init container that restores the first node's volume, once. In other pods, and later, it does nothing.
-fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNames) -> Container {
+fn restore_container(
+    cluster: &ConfmanCluster,
+    node: &Container,
+    restore: &RestoreFrom,
+    names: &ClusterNames,
+) -> Container {
     let mut arguments = vec!["restore".to_owned()];
     for (option, value) in [
         ("--once-at", Some(format!("{}:{PEER_PORT}", names.host(0)))),
@@ -303,7 +308,7 @@ fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNam
     ] {
         arguments.extend(value.into_iter().flat_map(|value| [option.to_owned(), value]));
     }
-    let mut container = init_container(node, "restore", arguments);
+    let mut container = init_container(cluster, node, "restore", arguments);
     let stamp_keys = format!("/etc/confman/bootstrap/{STAMP_KEYS_ENTRY}");
     container.env.get_or_insert_default().extend([
         env_var("CONFMAN_BACKUP_URL", &restore.source.url),
@@ -315,17 +320,27 @@ fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNam
 
 /// Builds an init container with the image, environment, mounts and resources of `node`. It needs resources because a
 /// `ResourceQuota` rejects a pod in which any container lacks them.
-fn init_container(node: &Container, name: &str, arguments: Vec<String>) -> Container {
+fn init_container(cluster: &ConfmanCluster, node: &Container, name: &str, arguments: Vec<String>) -> Container {
+    let env = node.env.iter().flatten().cloned().chain(root_admins_variable(cluster));
     Container {
         name: name.to_owned(),
         args: Some(arguments),
         image: node.image.clone(),
-        env: node.env.clone(),
+        env: Some(env.collect()),
         resources: node.resources.clone(),
         security_context: node.security_context.clone(),
         volume_mounts: node.volume_mounts.clone(),
         ..Container::default()
     }
+}
+
+/// Passes on the spec's root admins, so that data from before review was on does not turn it off. Released images ignore
+/// a variable, but would refuse a flag. An invalid spec gives none, lest it keep the pods from starting.
+fn root_admins_variable(cluster: &ConfmanCluster) -> Option<EnvVar> {
+    let admins = cluster.spec.all_root_admins();
+    let is_valid = !admins.is_empty() && confman_translate::parse_subjects("spec.rootAdmins", &admins).is_ok();
+    // Kubernetes expands `$(NAME)` and `$$` in a value.
+    is_valid.then(|| env_var("CONFMAN_ROOT_ADMINS", &admins.join("\n").replace('$', "$$")))
 }
 
 /// Gives `container` access to `location`: its credentials Secret, or its claim mounted as the volume `name`.
@@ -481,5 +496,17 @@ mod tests {
             pod["initContainers"][0]["volumeMounts"],
             pod["containers"][0]["volumeMounts"]
         );
+    }
+
+    #[test]
+    fn init_container_gets_only_valid_root_admins() {
+        let passed = |admin: &str| {
+            let spec = json!({"owner": "user:ada", "rootAdmins": [admin]});
+            let cluster = ConfmanCluster::new("demo", serde_json::from_value(spec).expect("a spec"));
+            json!(init_container(&cluster, &Container::default(), "recover", Vec::new()).env)
+        };
+        let variable = json!({"name": "CONFMAN_ROOT_ADMINS", "value": "user:CN=bob$$,O=corp\nuser:ada"});
+        assert_eq!(passed("user:CN=bob$,O=corp"), json!([variable]));
+        assert_eq!(passed("bob"), json!([]));
     }
 }

@@ -23,8 +23,9 @@ use crate::error::Error;
 pub(crate) const SETTINGS_ANNOTATION: &str = "confman.io/settings";
 const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 /// Spec fields that do not affect pods, and so are left out of the digest.
-const NON_POD_FIELDS: [&str; 12] = [
+const NON_POD_FIELDS: [&str; 13] = [
     "replicas",
+    "owner",
     "rootAdmins",
     "defaults",
     "identity",
@@ -263,6 +264,7 @@ mod tests {
             json!({"replicas": 5}),
             json!({"storage": {"size": "20Gi"}}),
             json!({"paused": true}),
+            json!({"owner": "user:ada", "rootAdmins": ["user:bob"]}),
             json!({"tls": {"mode": "managed", "keepPlainHttp": true, "hosts": ["config.example.com"]}}),
             json!({"identity": {"forges": [{"name": "git", "type": "gitea", "url": "https://git.example"}]}}),
             json!({"prometheus": {"url": "http://prometheus:9090"}}),

@@ -213,6 +213,23 @@ fn status_counts_rules_for_machines_and_asks_for_the_last_approval() {
 }
 
 #[test]
+fn unreviewed_publish_differs_from_already_published() {
+    for (published_at, expected) in [(11, "Published"), (10, "AlreadyPublished")] {
+        let steps = [(StepKind::Submitted, "ada"), (StepKind::Published, "ada")];
+        let mut view = submitted_view(RequestState::Published, &steps);
+        if let RequestLookup::Found(request) = &mut view {
+            request.required_approvals = 0;
+            request.steps[1].position.index = published_at;
+        }
+        let status = status_of(&observed(&[], view));
+        assert_eq!(status.conditions[0].reason, expected);
+        let events = events::new_events(&PublishRequestStatus::default(), &status, false);
+        assert_eq!(events[1].reason, expected);
+        assert_eq!(events[1].note.contains("unreviewed"), expected == "Published");
+    }
+}
+
+#[test]
 fn published_pull_request_shows_no_missing_approval() {
     let status = status_of(&observed(&[], checked_view(RequestState::Published, "Verified")));
     assert_eq!(
