@@ -6,7 +6,15 @@ use tempfile::TempDir;
 use crate::quickstart::{run_confirming_prompt, start_with_samples};
 
 const FUNCTIONS: &str = include_str!("help_examples.sh");
-const NEED_KUBERNETES: [&str; 6] = ["resubmit", "recover", "onboard", "offboard", "doctor", "ui"];
+const NEED_KUBERNETES: [&str; 7] = [
+    "resubmit",
+    "recover",
+    "onboard",
+    "enable-review",
+    "offboard",
+    "doctor",
+    "ui",
+];
 /// A development node has only its current encryption key.
 const NEEDS_OLD_KEY: &str = "encryption-keys retire KEY_ID";
 

@@ -13,6 +13,7 @@ mod diff;
 mod dismiss;
 mod doctor;
 mod edit;
+mod enable_review;
 mod encryption_keys;
 mod erase;
 mod explain;
@@ -114,7 +115,7 @@ pub(crate) enum Command {
     Activate(activate::Activate),
     /// Make all changes of a namespace wait, for some time or until it is unfrozen.
     Freeze(freeze::FreezeArgs),
-    /// Lift the freeze of a namespace, once another admin approves.
+    /// Lift the freeze of a namespace. Unless review is off, another admin must approve.
     Unfreeze(freeze::NamespaceArgs),
     /// Show, promote or abort the staged delivery of published changes.
     #[command(subcommand)]
@@ -129,7 +130,7 @@ pub(crate) enum Command {
     Restore(restore::Restore),
     /// Show the audit log, or verify its hash chain.
     Audit(audit::Audit),
-    /// Erase every copy of a pasted secret from the history, once another admin approves.
+    /// Erase every copy of a pasted secret from the history. Unless review is off, another admin must approve.
     Erase(erase::Erase),
     /// Show which encryption keys are in use, re-encrypt values with the current one, or retire one.
     EncryptionKeys(encryption_keys::EncryptionKeys),
@@ -143,13 +144,15 @@ pub(crate) enum Command {
     Whoami,
     /// Set up a Kubernetes namespace for a team, and move a workload from its `ConfigMap`s or let it read over HTTP.
     Onboard(onboard::Onboard),
+    /// Add admins to a cluster that one owner runs, and turn review on for good.
+    EnableReview(enable_review::EnableReview),
     /// Hand a team's `ConfigMap`s back with the last good values, and remove what onboard added.
     Offboard(offboard::Offboard),
     /// After a restore or a lost cluster, submit what the held `ConfigMap`s of all teams have.
     Recover(recover::Recover),
     /// Check the installation, your access and the objects in the Kubernetes namespace, and suggest fixes.
     Doctor(doctor::Doctor),
-    /// Set the log's time back after a wrong clock, once a second admin of / runs this too.
+    /// Set the log's time back after a wrong clock. Unless review is off, a second admin of / must run this too.
     ResetTime,
 }
 
@@ -174,6 +177,13 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Watch(args) => watch::run(&options, &args).await,
         Command::Ui(args) => Box::pin(ui::run(connection("the nodes' own console at /ui/")?, &args)).await,
         Command::Onboard(args) => Box::pin(onboard::run(&connection("`import`")?, &args)).await,
+        Command::EnableReview(args) => {
+            Box::pin(enable_review::run(
+                &connection("the HTTP API to add admins of /")?,
+                &args,
+            ))
+            .await
+        }
         Command::Offboard(args) => Box::pin(offboard::run(&connection("`export`")?, &args)).await,
         Command::Recover(args) => Box::pin(recover::run(&connection("`import`")?, &args)).await,
         Command::Doctor(args) => Box::pin(doctor::run(&connection("`status` and `whoami`")?, &args)).await,

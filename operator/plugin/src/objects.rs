@@ -8,4 +8,5 @@ pub(crate) mod deploys;
 pub(crate) mod held;
 pub(crate) mod installation;
 pub(crate) mod json_patch;
+pub(crate) mod ownership;
 pub(crate) mod workloads;

@@ -367,3 +367,24 @@ fn name_that_kubernetes_refuses_is_an_error() {
     checkout.write("c.yaml", namespace("/my_shop", json!({})));
     checkout.check("-f c.yaml", 3, &["metadata.name: "]);
 }
+
+#[test]
+fn change_needs_no_review_with_an_owner_or_without_approvers() {
+    let cluster = |admins: &[&str]| {
+        let spec = json!({"image": "node", "owner": "user:kubernetes-admin", "rootAdmins": admins});
+        object("ConfmanCluster", "demo", &spec) + &namespace("/shop", json!({}))
+    };
+    let unreviewed = json!({"workflow": {"requireApproval": false, "minApprovers": 0}});
+    for (settings, is_unreviewed) in [
+        (cluster(&[]), true),
+        (cluster(&["user:ada", "user:bob"]), false),
+        (namespace("/shop", unreviewed), true),
+    ] {
+        let checkout = Checkout::new();
+        checkout.write("old.yaml", settings.clone() + &set("shop", &["limit: 1"]));
+        checkout.write("new.yaml", settings + &set("shop", &["limit: 2"]));
+        let screen = checkout.check("-f new.yaml --base old.yaml", 0, &["+2"]);
+        assert_eq!(screen.contains("needs no review"), is_unreviewed, "{screen}");
+        assert!(!screen.contains("fewer than two"), "{screen}");
+    }
+}

@@ -99,6 +99,7 @@ const JOBS: [(&str, &[&str]); 7] = [
         "get started",
         &[
             "onboard /teams/shop deployment/shop --adopt",
+            "enable-review --admins ada,bob",
             "offboard /teams/shop",
             "whoami",
             "whoami --as user:dev/bob",

@@ -10,6 +10,7 @@ use confman_api::internal::Rejection;
 use confman_api::limits;
 use confman_api::listing::{Page, Paging};
 use confman_api::login::PROBLEM_FIELD;
+use confman_api::principal::Principal;
 use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_api::whoami::WhoamiView;
@@ -176,6 +177,11 @@ impl NodeConnection {
     pub(crate) async fn whoami(&self) -> Result<WhoamiView, Failure> {
         let response = self.client.whoami().await;
         response.map_err(|error| self.to_failure("log in to the nodes", &error))
+    }
+
+    /// Returns the owner while review is off. For advice only, since a failure also gives `None`.
+    pub(crate) async fn cluster_owner(&self) -> Option<Principal> {
+        self.client.whoami().await.ok()?.cluster_owner
     }
 
     /// Converts a client error to a failure with advice. `action` completes the phrase "cannot …".

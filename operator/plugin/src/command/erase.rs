@@ -1,4 +1,5 @@
-//! `erase`: shows every copy of a value or text, and asks a second admin to erase them.
+//! `erase`: shows every copy of a value or text, and asks a second admin to erase them. While review is off, a root
+//! admin erases them alone.
 
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -7,6 +8,8 @@ use clap::ArgGroup;
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::erasure::{ErasureBody, ErasureSearchBody, ErasureTarget};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_api::internal::RequestState;
+use confman_api::publish_request::PublishRequestView;
 
 use super::key_path;
 use crate::backend::lookup::connect_to_request;
@@ -19,7 +22,8 @@ use crate::failure::{Failure, FailureKind};
 use crate::files::read_file_or_stdin;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::{confirm, print_notice};
-use crate::request::erasure::Plan;
+use crate::request::erasure::{Plan, await_end};
+use crate::request::outcome::TimeoutArgs;
 use crate::request::view::status_message;
 use crate::text::sanitize;
 
@@ -70,6 +74,8 @@ pub(crate) struct Erase {
     /// Do not prompt.
     #[arg(short, long)]
     yes: bool,
+    #[command(flatten)]
+    wait: TimeoutArgs,
 }
 
 pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> {
@@ -87,13 +93,22 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
     }
     options.output.print_aside(&plan.render())?;
     let advice = "Read the plan above, then add --yes";
-    if !args.yes && !confirm("Ask a second admin to erase this for good?", advice)? {
+    let question = if nodes.whoami().await?.cluster_owner.is_some() {
+        "Review is off, so a root admin needs no approval. Erase this for good?"
+    } else {
+        "Ask a second admin to erase this for good?"
+    };
+    if !args.yes && !confirm(question, advice)? {
         return Err(FailureKind::Rejected.with_message("no erasure was requested"));
     }
     let opened = nodes.client.request_erasure(&plan.body).await;
     let opened = opened.map_err(|error| nodes.to_failure("request the erasure", &error))?;
     let id = opened.request_id.as_ref().map_or("", RequestId::as_str);
     let status = match http_api::get_request(&nodes, id).await {
+        Ok(request) if request.required_approvals == 0 => {
+            let report = Box::pin(follow_unreviewed(&nodes, &request, &plan, args.wait)).await?;
+            return options.output.print(&opened, || report);
+        }
         Ok(request) => status_message(&request),
         Err(_) => format!("{id}: requested"),
     };
@@ -103,6 +118,24 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
             "{status}\nNothing is erased until another admin approves:\n  {prefix} approve {id}\n"
         ))
     })
+}
+
+/// Waits for the end of an erasure that needs no approval, and describes it.
+async fn follow_unreviewed(
+    nodes: &NodeConnection,
+    request: &PublishRequestView,
+    plan: &Plan,
+    wait: TimeoutArgs,
+) -> Result<String, Failure> {
+    if request.state.is_final() && request.state != RequestState::Published {
+        return Err(FailureKind::Rejected.with_message(status_message(request)));
+    }
+    let end = sanitize(&Box::pin(await_end(nodes, request, wait.timeout)).await?);
+    Ok(format!(
+        "{}: {end}\n{}Rotate the secret, if you have not.\n",
+        request.id,
+        plan.render_kept()
+    ))
 }
 
 /// Has the nodes find the places that contain the text on standard input.

@@ -1,5 +1,7 @@
 //! `explain`: says why a request is not published, and who can unblock it.
 
+mod unreviewed;
+
 use std::fmt::Write as _;
 
 use clap_complete::engine::ArgValueCandidates;
@@ -51,10 +53,11 @@ struct Explanation {
 pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure> {
     let name = args.name.as_deref();
     let backend = Backend::for_request(options, name).await?;
-    let (mut explanation, waits) = match backend.find_request(name).await? {
+    let (mut explanation, waits, way_out) = match backend.find_request(name).await? {
         FoundRequest::Object(connection, object) => (
             build_explanation(&object),
             Box::pin(waiting::for_object(connection, &object)).await,
+            Box::pin(unreviewed::for_object(connection, &object)).await,
         ),
         FoundRequest::OnNodes(nodes, request) => {
             let waits = Box::pin(waiting::for_readers(
@@ -63,9 +66,13 @@ pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure
                 Some(request.id.as_str()),
             ))
             .await;
-            (explain_response(&request), waits)
+            let way_out = Box::pin(unreviewed::for_response(nodes, &request)).await;
+            (explain_response(&request), waits, way_out)
         }
     };
+    if let Some(way_out) = way_out {
+        explanation.next.extend(["\n", &way_out]);
+    }
     let lines = waits.iter().map(String::as_str).map(waiting::to_line);
     explanation.facts.extend(lines);
     options.output.print(&explanation, || render(&explanation))
@@ -118,6 +125,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
     let name = object.name_any();
     let status = object.status.clone().unwrap_or_default();
     let stalled = stalled_message(&status);
+    let is_unreviewed = status.required_approvals == Some(0);
     let (why, next) = match (state(object), stalled) {
         (Some(PendingReview), _) => explain_pending(object, &status),
         (Some(Approved), _) if outdated_message(&status).is_some() => explain_pending(object, &status),
@@ -125,6 +133,10 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
             Some(why) => (
                 format!("{name} cannot be activated: {why}."),
                 "Submit it again.".to_owned(),
+            ),
+            None if is_unreviewed => (
+                format!("{name} is unreviewed, and on standby."),
+                format!("To activate it: {KUBECTL_CONFMAN} activate {standby_name}"),
             ),
             None => (
                 format!("{name} is approved, and on standby."),
@@ -137,6 +149,10 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
         (Some(Approved), _) if let Some(reason) = hold_reason(&status) => {
             (format!("{name} is {reason}."), explain_held(object, &status))
         }
+        (Some(Approved), _) if is_unreviewed => (
+            format!("{name} needs no review, and waits to be published."),
+            format!("To publish it: {KUBECTL_CONFMAN} publish {name}"),
+        ),
         (Some(Approved), _) => (
             format!("{name} is approved and not live: its namespace leaves that to a reviewer."),
             format!("A reviewer or admin: {} publish {name}", prefix_for_other_user(object)),

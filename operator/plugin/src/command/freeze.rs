@@ -8,6 +8,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::client::GovernedResult;
 use confman_api::ids::Timestamp;
 use confman_api::namespace::Freeze;
+use confman_api::publish_request::PublishRequestView;
 use confman_crds::ConfigNamespace;
 use confman_translate::terms::FROZEN;
 use kube::api::{Patch, PatchParams};
@@ -107,13 +108,13 @@ async fn set_on_nodes(
         }
         GovernedResult::Pending(pending) => {
             let id = pending.request_id.as_str();
-            let approvers = find_approvers(nodes, id).await;
+            let request = http_api::get_request(nodes, id).await.ok();
             let command = if nodes.object_uid.is_some() {
                 format!("kubectl confman ui, request {id}")
             } else {
                 format!("{KUBECTL_CONFMAN} approve {id}")
             };
-            let message = approval_message(path.as_str(), &approvers, &command);
+            let message = pending_message(path.as_str(), request.as_ref(), &command);
             options.output.print(&pending, || sanitize(&message) + "\n")
         }
     }
@@ -142,12 +143,12 @@ async fn set_in_object(
     let outcome = Box::pin(watch_until(connection, name, "status", Some(wait.timeout), inspect)).await?;
     let (object, mut message) = (outcome.object, outcome.message);
     if let Some(pending) = object.governance_state().pending.filter(|_| !object.is_applied()) {
-        let approvers = match Box::pin(NodeConnection::connect(connection, Some(&object.spec.cluster_ref))).await {
-            Ok(nodes) => find_approvers(&nodes, &pending.request_id).await,
-            Err(_) => ANOTHER_ADMIN.to_owned(),
+        let request = match Box::pin(NodeConnection::connect(connection, Some(&object.spec.cluster_ref))).await {
+            Ok(nodes) => http_api::get_request(&nodes, &pending.request_id).await.ok(),
+            Err(_) => None,
         };
         let command = format!("kubectl confman -n {} approve namespace/{name}", connection.namespace);
-        let advice = approval_message(&object.spec.path, &approvers, &command);
+        let advice = pending_message(&object.spec.path, request.as_ref(), &command);
         message = sanitize(&format!("{advice}\nIt loosens: {}", pending.loosens));
     }
     connection.print(&object, || message + "\n")
@@ -170,15 +171,21 @@ fn inspect_object(object: &ConfigNamespace, generation: Option<i64>, wanted: Opt
     }
 }
 
-/// Names who can approve the request `id`.
-async fn find_approvers(nodes: &NodeConnection, id: &str) -> String {
-    let review = http_api::get_request(nodes, id).await.ok().and_then(|it| it.review);
+fn name_approvers(request: Option<&PublishRequestView>) -> String {
+    let review = request.and_then(|it| it.review.as_ref());
     let names = review.map(|it| comma_separated(&it.eligible_approvers));
     let names = names.filter(|it| !it.is_empty());
     names.map_or_else(|| ANOTHER_ADMIN.to_owned(), |it| format!("{ANOTHER_ADMIN} ({it})"))
 }
 
-fn approval_message(path: &str, approvers: &str, command: &str) -> String {
+/// Says what a change of the freeze waits for. `request` is `None` if the nodes do not show it.
+fn pending_message(path: &str, request: Option<&PublishRequestView>, command: &str) -> String {
+    if let Some(unreviewed) = request.filter(|it| it.required_approvals == 0) {
+        let waiting = unreviewed.review.as_ref().and_then(|it| it.waiting.as_ref());
+        let outlook = waiting.map_or("it applies in a moment", |it| it.message.as_str());
+        return format!("The change of {path} needs no review; {outlook}");
+    }
+    let approvers = name_approvers(request);
     let mut message =
         format!("Nothing has changed in {path} yet: this loosens its rules, so {approvers} must approve:\n  {command}");
     if path != "/" {
@@ -191,7 +198,9 @@ fn approval_message(path: &str, approvers: &str, command: &str) -> String {
 fn applied_message(path: &str, wanted: Option<&Freeze>, remaining: Option<&str>) -> String {
     match (wanted.map(|it| it.until), remaining) {
         (Some(Some(until)), _) => format!("{path} is frozen until {until}."),
-        (Some(None), _) => format!("{path} is frozen until it is unfrozen, which another admin must approve."),
+        (Some(None), _) => {
+            format!("{path} is frozen until it is unfrozen, which needs a second admin unless review is off.")
+        }
         (None, Some(other)) => format!("{path} has no freeze of its own; {other}"),
         (None, None) => format!("{path} is not frozen."),
     }

@@ -25,7 +25,7 @@ use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::held::{self, Hold};
-use crate::objects::{conditions, deploys};
+use crate::objects::{conditions, deploys, ownership};
 use crate::output::log_time;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
@@ -210,6 +210,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
         parts.push(cluster_table(&cluster.object));
         parts.push(node_table(cluster));
         parts.extend(cluster.nodes.as_ref().and_then(time_warning));
+        parts.extend(ownership::owner(&cluster.object).map(ownership::render_notice));
     }
     if !status.namespaces.is_empty() {
         parts.push(namespace_table(&status.namespaces));

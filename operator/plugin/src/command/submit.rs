@@ -161,6 +161,7 @@ fn print_plan(options: &Options, plan: Option<&PublishRequestView>) -> Result<()
     warnings::print_all(&warnings::from_response(&plan.warnings));
     let outlook = match plan.required_approvals {
         _ if is_already_live(plan) => "The key is already as requested".to_owned(),
+        0 => "It would need no review".to_owned(),
         1 => "It would need 1 approval".to_owned(),
         count => format!("It would need {count} approvals"),
     };

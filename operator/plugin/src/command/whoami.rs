@@ -9,6 +9,7 @@ use crate::backend::{Backend, Target};
 use crate::client::connection::Options;
 use crate::client::credential;
 use crate::failure::{Failure, FailureKind};
+use crate::objects::ownership;
 use crate::output::table::Table;
 use crate::request::format_fields;
 use crate::text::sanitize;
@@ -77,5 +78,6 @@ fn render(caller: &WhoamiView) -> String {
     });
     let reason = caller.not_a_person_because.as_deref();
     parts.extend(reason.map(|reason| format!("You cannot approve: {}\n", sanitize(reason.trim_end()))));
+    parts.extend(caller.cluster_owner.as_ref().map(ownership::render_notice));
     parts.join("\n")
 }

@@ -80,7 +80,8 @@ impl ObjectPlan {
     /// Pull requests are compared with one `ConfigSet` manifest, so they never account for another object.
     pub(crate) fn set_pull_request(&mut self, plan: Option<PullRequestPlan>) {
         let selected = plan.as_ref().and_then(|plan| plan.source.config_set.as_ref());
-        if self.kind == "ConfigSet" && selected.is_none_or(|name| *name == self.name) {
+        let is_reviewed = self.approvals_needed != Some(0);
+        if is_reviewed && self.kind == "ConfigSet" && selected.is_none_or(|name| *name == self.name) {
             self.pull_request = plan;
         }
     }
@@ -252,7 +253,7 @@ async fn dry_run(
     let what = format!("plan {}", planned.name);
     match dry_run_on_nodes(nodes, path, spec).await {
         Ok(Some(request)) => {
-            if request.pull_requests.is_some() {
+            if request.pull_requests.is_some() && request.required_approvals > 0 {
                 planned.set_pull_request(plan_pull_request(nodes, &request).await?);
             }
             fill_plan(request, spec, planned);

@@ -23,6 +23,7 @@ impl ObjectPlan {
         let summary = match in_pull_request.or(self.approvals_needed) {
             _ if !self.errors.is_empty() => "would be refused".to_owned(),
             _ if self.diff.is_empty() => "no changes".to_owned(),
+            Some(0) => "needs no review".to_owned(),
             Some(1) => format!("needs 1 approval{counting}"),
             Some(count) => format!("needs {count} approvals{counting}"),
             None => "changes".to_owned(),

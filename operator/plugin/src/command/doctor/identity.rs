@@ -6,6 +6,7 @@ use confman_crds::ConfmanCluster;
 use super::finding::{Finding, Status, find_condition};
 use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
+use crate::objects::ownership;
 
 pub(super) async fn check(nodes: Result<&NodeConnection, &Failure>, cluster: &ConfmanCluster) -> Vec<Finding> {
     let whoami = async { nodes.map_err(Failure::clone)?.whoami().await };
@@ -13,6 +14,14 @@ pub(super) async fn check(nodes: Result<&NodeConnection, &Failure>, cluster: &Co
         Ok(view) => check_caller(&view),
         Err(failure) => vec![Finding::from_failure("login", &failure)],
     };
+    if let Some(owner) = ownership::owner(cluster) {
+        let message = format!("review is off: {}", ownership::describe(owner));
+        let fix = format!(
+            "once there are two of you, turn it on for good: {}",
+            ownership::enable_review_command()
+        );
+        findings.push(Finding::warning("review-off", message).with_fix(fix));
+    }
     findings.extend(check_settings(cluster));
     findings
 }
@@ -27,6 +36,9 @@ fn check_caller(view: &WhoamiView) -> Vec<Finding> {
             .with_fix("unset CONFMAN_API_KEY and CONFMAN_TOKEN, and fix any failure above")
     }];
     findings.extend(view.person.map(|is_person| {
+        if view.cluster_owner.as_ref() == Some(subject) {
+            return Finding::ok("person", format!("{subject} is the owner"));
+        }
         if is_person {
             return Finding::ok("person", format!("{subject} counts as a person"));
         }

@@ -20,6 +20,7 @@ use crate::governance::stamp;
 use crate::objects::conditions::find_true;
 use crate::objects::delegation;
 use crate::objects::held::{self, Hold};
+use crate::objects::ownership::{is_review_off, root_admins};
 use crate::output::suggestion::shell_quote;
 
 pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>, is_strict: bool) -> Vec<Finding> {
@@ -45,10 +46,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         return vec![Finding::skipped("config-namespaces", message)];
     }
     if objects.is_empty() {
-        let fix = format!(
-            "a root admin runs: kubectl confman -n {namespace} onboard PATH WORKLOAD --editors GROUP --reviewers GROUP \
-             --adopt --apply"
-        );
+        let fix = format!("a root admin runs: kubectl confman -n {namespace} onboard PATH WORKLOAD --adopt --apply");
         // The team may have been offboarded.
         let status = if is_strict { Status::Warning } else { Status::Skipped };
         return vec![
@@ -66,7 +64,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         findings.extend(check_delegation(object, cluster));
         findings.extend(check_stamp(object, cluster));
         findings.extend(check_status(object));
-        findings.extend(check_move(object).or_else(|| check_switch(object)));
+        findings.extend(check_move(object).or_else(|| check_switch(object, cluster)));
         findings.extend(check_drift(object));
     }
     let recovering: Vec<_> = objects
@@ -106,6 +104,7 @@ fn check_delegation(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) 
     );
     let approve = format!("kubectl confman -n {home} approve cluster/{name}");
     let fix = match (missing, cluster) {
+        (Some(missing), Some(cluster)) if is_review_off(cluster) => format!("the owner runs: {}", missing.command()),
         (Some(missing), _) => format!(
             "a root admin runs the first command, and another the second:\n  {}\n  {approve}",
             missing.command()
@@ -137,7 +136,7 @@ fn check_stamp(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Op
         // The nodes check the delegation first, so a stamp that they will refuse does not show yet.
         let author =
             stamp::unaccepted_author(object).filter(|_| stalled.is_some_and(|it| it.reason == "NotDelegated"))?;
-        if cluster.is_some_and(|cluster| author.is_among(&cluster.spec.root_admins)) {
+        if cluster.is_some_and(|cluster| author.is_among(&root_admins(cluster))) {
             return None;
         }
         let message = format!(
@@ -181,7 +180,7 @@ fn check_drift(object: &ConfigNamespace) -> Option<Finding> {
 }
 
 /// `onboard` adds the rollout last, so its projection lacks one while the workload may still use its old `ConfigMap`s.
-fn check_switch(object: &ConfigNamespace) -> Option<Finding> {
+fn check_switch(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Option<Finding> {
     // While `offboard` awaits its approval, only the status has the rollout.
     let is_leaving =
         object.spec.rollout.is_none() && object.status.as_ref().is_some_and(|status| status.rollout.is_some());
@@ -195,8 +194,13 @@ fn check_switch(object: &ConfigNamespace) -> Option<Finding> {
     let name = &projection.config_map_name;
     let adopt = if is_adopted(projection) { " --adopt" } else { "" };
     let message = format!("the projection {name} has no rollout, so its onboarding may be unfinished");
+    let (who, flag) = if cluster.is_some_and(is_review_off) {
+        ("the owner", "--apply")
+    } else {
+        ("the second root admin", "--approve")
+    };
     Some(Finding::warning("onboarding", message).with_fix(format!(
-        "the second root admin runs: kubectl confman -n {namespace} onboard {} WORKLOAD{adopt} --approve",
+        "{who} runs: kubectl confman -n {namespace} onboard {} WORKLOAD{adopt} {flag}",
         shell_quote(&object.spec.path)
     )))
 }

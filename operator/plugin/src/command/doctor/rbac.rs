@@ -12,6 +12,7 @@ use super::finding::{Finding, Status};
 use crate::client::connection::Connection;
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, kube_failure};
+use crate::objects::ownership;
 use crate::rbac::NEW_ROLE_DELAY;
 
 /// An RBAC permission: a verb, and a resource written as `RESOURCE[.GROUP][/SUBRESOURCE]`.
@@ -110,6 +111,10 @@ async fn check_permissions(
                 .check(connection, caller, &namespace, Some(&pod))
                 .await?,
         );
+    }
+    // The owner has full control anyway, and no review to bypass.
+    if ownership::owner(cluster) == Some(caller.to_string().as_str()) {
+        return Ok(findings);
     }
     for (verb, resource) in [("get", "secrets"), ("create", "pods"), ("create", "pods/exec")] {
         if is_allowed(connection, (verb, resource), Some(&namespace), None).await? {

@@ -17,6 +17,7 @@ use crate::objects::conditions::find_true;
 use crate::objects::delegation;
 use crate::objects::held::Hold;
 use crate::objects::json_patch::{JsonPatch, remove_annotation, set_annotation};
+use crate::objects::ownership::{is_review_off, root_admins};
 use crate::output::to_yaml_file;
 use crate::text::sanitize;
 
@@ -69,7 +70,7 @@ fn origin_of(recovery: &Recovery, object: &ConfigNamespace) -> Origin {
     };
     if statement.cluster_id.as_str() != recovery.cluster_id {
         Origin::LostCluster
-    } else if author.is_among(&recovery.cluster.spec.root_admins) {
+    } else if author.is_among(&root_admins(&recovery.cluster)) {
         Origin::RootAdmin
     } else {
         Origin::Other
@@ -103,11 +104,15 @@ async fn delegate(recovery: &mut Recovery, object: &ConfigNamespace) -> Result<S
     let Some(obstacle) = refusal.or_else(|| find_true(state.conditions, "GovernanceDiffers")) else {
         return Ok(Step::Wait("the delegation is not in effect yet".to_owned()));
     };
-    recovery.print_once(
-        "note: added root admins and delegations need a second root admin, but removals can apply at once".to_owned(),
-    )?;
+    if !is_review_off(&cluster) {
+        recovery.print_once(
+            "note: added root admins and delegations need a second root admin, but removals can apply at once"
+                .to_owned(),
+        )?;
+    }
     let spec = &cluster.spec;
-    let settings = json!({"rootAdmins": spec.root_admins, "identity": spec.identity, "delegations": spec.delegations});
+    let settings =
+        json!({"rootAdmins": root_admins(&cluster), "identity": spec.identity, "delegations": spec.delegations});
     Box::pin(restamp(recovery, &cluster, &settings, &obstacle.message)).await
 }
 
@@ -131,7 +136,7 @@ async fn restamp<K: Governed>(
     if !recovery.args.apply {
         return Ok(Step::NeedsApply);
     }
-    if !recovery.user.is_among(&recovery.cluster.spec.root_admins) {
+    if !recovery.user.is_among(&root_admins(&recovery.cluster)) {
         return Err(FailureKind::Rejected.with_message(format!(
             "you are not in spec.rootAdmins.\nAsk a root admin to run this, or if you are an admin of the path:\n  {}",
             restamp_command(namespace, &kind, &name, object.annotations())
@@ -158,6 +163,9 @@ async fn approve(
     if let Some(reason) = object.governance_state().hold_reason() {
         recovery.print_once(sanitize(&format!("{target}: {reason}")))?;
         return Ok(Step::Postponed);
+    }
+    if is_review_off(&recovery.cluster) && root_admins(&recovery.cluster).contains(&pending.requested_by) {
+        return Ok(Step::Wait(format!("the nodes have yet to apply {target}")));
     }
     let connection = recovery.connect_to(object);
     let approval = Approval {

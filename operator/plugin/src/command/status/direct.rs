@@ -9,6 +9,7 @@ use super::{NODE_HEADINGS, health_cells, now, query_node_status, time_warning};
 use crate::client::connection::Options;
 use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
+use crate::objects::ownership;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, Table};
 use crate::request::inbox;
@@ -30,13 +31,19 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
     };
     let (status, note) = (health.as_ref().ok(), health.as_ref().err());
     let current = Box::pin(now::fetch(&nodes, status.is_some())).await;
-    let data = json!({"now": current, "nodes": status, "note": note, "openRequests": requests, "standby": on_standby});
+    let owner = nodes.cluster_owner().await;
+    let mut data =
+        json!({"now": current, "nodes": status, "note": note, "openRequests": requests, "standby": on_standby});
+    if let Some(owner) = &owner {
+        data["clusterOwner"] = json!(owner);
+    }
     options.output.print(&data, || {
         let mut parts = Vec::new();
         parts.extend(now::render(&current, false));
         parts.extend(status.map(node_table));
         parts.extend(status.and_then(time_warning));
         parts.extend(note.map(|note| format!("{DIM}{note}{DIM:#}\n")));
+        parts.extend(owner.as_ref().map(ownership::render_notice));
         parts.push(if requests.is_empty() {
             "No request is open.\n".to_owned()
         } else {

@@ -37,6 +37,10 @@ pub(super) fn for_values(
 ) -> ObjectPlan {
     let mut plan = with_approvals(manifest, &report.namespace, Some(report));
     plan.needs_admin = !report.approvals.has_all_sides;
+    if report.approvals.required == 0 {
+        plan.notes
+            .push("It does need a review if whoever applies it lacks the role publisher.".to_owned());
+    }
     plan.notes
         .extend(terms::describe(spec.terms).map(|terms| format!("Publishing options: {terms}.")));
     let Some(diff) = report.diff.as_ref().filter(|_| !may_have_secrets) else {
@@ -103,8 +107,12 @@ pub(super) fn for_settings(
     }
     plan.diff = lines.concat();
     if let Some(loosens) = report.and_then(|report| report.loosens.as_ref()) {
-        plan.notes
-            .push(format!("It needs the review of an admin: {}", code_span(loosens)));
+        let lead = if plan.approvals_needed == Some(0) {
+            "Review is off, so a root admin can loosen this alone"
+        } else {
+            "It needs the review of an admin"
+        };
+        plan.notes.push(format!("{lead}: {}", code_span(loosens)));
     }
     plan
 }

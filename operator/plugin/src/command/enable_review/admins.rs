@@ -1,0 +1,161 @@
+//! Checks the names of the new root admins, and plans the writes that add them in the cluster's Kubernetes namespace.
+
+use confman_api::ownership::are_two_people;
+use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
+use confman_crds::ConfmanCluster;
+use confman_translate::cluster_governance;
+use confman_translate::cluster_roles::{EDIT_ROLE, GOVERNOR_ROLE, REVIEWER_ROLE};
+use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
+use kube::ResourceExt as _;
+
+use crate::client::connection::Connection;
+use crate::command::onboard::Write;
+use crate::failure::{Failure, FailureKind};
+use crate::objects::json_patch::{JsonPatch, add};
+use crate::objects::ownership::root_admins;
+
+const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
+/// What the chart binds for `cluster.admins`.
+const ADMIN_ROLES: [&str; 4] = [EDIT_ROLE, REVIEWER_ROLE, GOVERNOR_ROLE, "confman-reach-nodes"];
+const NAME_PEOPLE: &str = "Name personal logins, as `kubectl auth whoami` prints them for each person: --admins ada,bob. \
+     If everyone shares one kubeconfig, first give two people their own";
+
+/// Parses a Kubernetes user name, `user:NAME` or `group:NAME`.
+pub(super) fn parse(text: &str) -> Result<Principal, String> {
+    let text = text.trim();
+    let subject = if text.starts_with("user:") || text.starts_with("group:") {
+        text.to_owned()
+    } else {
+        Principal::from_kubernetes_username(text).to_string()
+    };
+    let admin = Principal::parse(&subject).map_err(|error| error.to_string())?;
+    if admin.realm != KUBERNETES_REALM {
+        return Err(
+            "it must be a Kubernetes user or group; give the name that `kubectl auth whoami` prints".to_owned(),
+        );
+    }
+    if admin.kind == PrincipalKind::Group && admin.name.starts_with("system:") {
+        return Err("Kubernetes' own groups include machines and shared logins; name the people".to_owned());
+    }
+    Ok(admin)
+}
+
+/// Fails unless `added` are people, and make the root admins two.
+pub(super) fn check_enough(cluster: &ConfmanCluster, added: &[Principal]) -> Result<(), Failure> {
+    let governance = cluster_governance(&cluster.spec)
+        .map_err(|error| FailureKind::Rejected.with_message(format!("{error}.\nCorrect the ConfmanCluster first")))?;
+    let identity = governance.identity.with_defaults();
+    let is_machine = |admin: &&Principal| admin.kind != PrincipalKind::Group && !identity.may_be_human(admin);
+    let problem = if let Some(machine) = added.iter().find(is_machine) {
+        let reason = identity.explain_non_person([machine]);
+        reason.unwrap_or_else(|| format!("{machine} is not a person"))
+    } else if are_two_people(governance.root_admins.iter().chain(added), &identity) {
+        return Ok(());
+    } else {
+        let reason = identity.explain_non_person(&governance.root_admins);
+        reason.unwrap_or_else(|| "the root admins would be only one".to_owned())
+    };
+    Err(FailureKind::Rejected.with_message(format!("review needs two people, and {problem}\n{NAME_PEOPLE}")))
+}
+
+/// Once review is on, a new admin needs an approval like any other loosening.
+pub(super) fn check_none_is_new(cluster: &ConfmanCluster, added: &[Principal]) -> Result<(), Failure> {
+    if patch(cluster, added).is_none() {
+        return Ok(());
+    }
+    let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
+    Err(FailureKind::Rejected.with_message(format!(
+        "review is on already, so nobody was added.\nAdd them to spec.rootAdmins of ConfmanCluster {name}. Another root admin \
+         then runs: kubectl confman -n {namespace} approve cluster/{name}"
+    )))
+}
+
+/// Returns `None` if the spec has all of `added`.
+pub(super) fn patch(cluster: &ConfmanCluster, added: &[Principal]) -> Option<JsonPatch> {
+    let present = root_admins(cluster);
+    let mut listed = cluster.spec.root_admins.clone();
+    for subject in added.iter().map(ToString::to_string) {
+        if !present.contains(&subject) && !listed.contains(&subject) {
+            listed.push(subject);
+        }
+    }
+    let operation = (listed != cluster.spec.root_admins).then(|| add("/spec/rootAdmins", &listed));
+    JsonPatch::new(cluster, Vec::from_iter(operation))
+}
+
+/// The names differ from those of the chart's bindings, whose subjects `helm upgrade` would set back.
+pub(super) async fn bind_in_home(home: &Connection, cluster: &str, added: &[Principal]) -> Result<Vec<Write>, Failure> {
+    let mut writes = Vec::new();
+    for role in ADMIN_ROLES {
+        let name = format!("{cluster}-root-admins-{}", role.trim_start_matches("confman-"));
+        let existing = home.find::<RoleBinding>(&name).await?;
+        let mut desired = existing.clone().unwrap_or_default();
+        desired.role_ref = RoleRef {
+            api_group: RBAC_GROUP.to_owned(),
+            kind: "ClusterRole".to_owned(),
+            name: role.to_owned(),
+        };
+        if existing.as_ref().is_some_and(|it| it.role_ref != desired.role_ref) {
+            return Err(FailureKind::Rejected.with_message(format!(
+                "RoleBinding {name} does not bind ClusterRole {role}.\nRecreate it under another name, then run this again"
+            )));
+        }
+        desired.metadata.name = Some(name);
+        desired.metadata.namespace = Some(home.namespace.clone());
+        let subjects = desired.subjects.get_or_insert_default();
+        for subject in added.iter().map(to_subject) {
+            if !subjects.contains(&subject) {
+                subjects.push(subject);
+            }
+        }
+        writes.extend(Write::between(existing.as_ref(), &desired));
+    }
+    Ok(writes)
+}
+
+fn to_subject(admin: &Principal) -> Subject {
+    let kind = if admin.kind == PrincipalKind::Group {
+        "Group"
+    } else {
+        "User"
+    };
+    Subject {
+        api_group: Some(RBAC_GROUP.to_owned()),
+        kind: kind.to_owned(),
+        name: admin.name.clone(),
+        namespace: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_two_people_are_enough() {
+        for (owner, names, is_enough) in [
+            ("user:ada", "bob", true),
+            ("user:ada", "ada", false),
+            ("user:ada", "bob,system:serviceaccount:ci:bot", false),
+            ("user:kubernetes-admin", "ada,user:ada", false),
+            ("user:kubernetes-admin", "ada,kubernetes-admin", false),
+            ("user:kubernetes-admin", "ada, bob", true),
+            ("user:kubernetes-admin", "group:ops", true),
+        ] {
+            let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": "demo"},
+                "spec": {"image": "node", "owner": owner}});
+            let added: Vec<_> = names.split(',').map(|name| parse(name).expect("a name")).collect();
+            let checked = check_enough(&serde_json::from_value(cluster).expect("a cluster"), &added);
+            assert_eq!(checked.is_ok(), is_enough, "{owner} and {names}: {checked:?}");
+        }
+    }
+
+    #[test]
+    fn name_that_could_never_approve_is_refused() {
+        for name in ["", "user:", "user:corp/ada", "group:system:masters"] {
+            assert!(parse(name).is_err(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Says what turning review on will do, and afterwards what still bypasses it.
+
+use std::collections::BTreeSet;
+
+use confman_api::principal::Principal;
+use confman_crds::{ConfigNamespace, ConfmanCluster};
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use crate::objects::json_patch::{self, JsonPatch};
+use crate::text::{comma_separated, sanitize};
+
+pub(super) fn render_plan(cluster: &ConfmanCluster, added: &[Principal], teams: &BTreeSet<String>) -> String {
+    let (home, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
+    sanitize(&format!(
+        "New root admins of {home}/{name}: {}\n\
+         They get Confman's roles in these Kubernetes namespaces: {}\n\
+         Every request will need another person's approval. Standby and scheduled changes that nobody approved return to review.\n\
+         This cannot be undone, and correcting a name needs an approval too. Check that each of them can log in.",
+        comma_separated(added),
+        comma_separated(std::iter::once(&home).chain(teams))
+    ))
+}
+
+pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace]) -> String {
+    let deploys: Vec<_> = objects.iter().flat_map(describe_deploys).collect();
+    let mut parts = vec!["Review is on.\n".to_owned()];
+    parts.push(if deploys.is_empty() {
+        "No ConfigMap accepts deploys.\n".to_owned()
+    } else {
+        format!(
+            "These ConfigMaps still accept deploys, which nobody reviews:\n{}",
+            deploys.concat()
+        )
+    });
+    parts.push(
+        "A Kubernetes cluster admin can impersonate any reviewer, so keep that login for emergencies.\n".to_owned(),
+    );
+    if cluster.spec.owner.is_some() {
+        parts.push(format!(
+            "So that a rebuilt cluster has review on too, commit this beside cluster.owner in the Helm values (without Helm, \
+             in the ConfmanCluster's spec):\n  cluster:\n    spec:\n      rootAdmins: {}\n",
+            json!(cluster.spec.root_admins)
+        ));
+    }
+    sanitize(&parts.join("\n"))
+}
+
+/// Names each `ConfigMap` that accepts deploys, with the command that stops that.
+fn describe_deploys(object: &ConfigNamespace) -> Vec<String> {
+    let mut lines = Vec::new();
+    let projections = object.spec.projections.iter().enumerate();
+    for (index, projection) in projections.filter(|(_, it)| it.accept_deploys == Some(true)) {
+        let name = &projection.config_map_name;
+        let operations = vec![
+            json_patch::test(&format!("/spec/projections/{index}/configMapName"), name),
+            json_patch::add(&format!("/spec/projections/{index}/acceptDeploys"), false),
+        ];
+        if let Some(patch) = JsonPatch::new(object, operations) {
+            lines.push(format!(
+                "  {}/{name}. To stop that:\n    {}\n",
+                patch.namespace,
+                patch.command()
+            ));
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_config_map_that_accepts_deploys_is_listed() {
+        let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
+            "metadata": {"name": "shop", "namespace": "shop"}, "spec": {"clusterRef": {"name": "demo"}, "path": "/shop",
+            "projections": [{"configMapName": "api", "format": "keys"}, {"configMapName": "web", "format": "keys", "acceptDeploys": true}]}});
+        let text = describe_deploys(&serde_json::from_value(object).expect("a namespace")).concat();
+        assert!(text.contains("shop/web") && !text.contains("shop/api"), "{text}");
+        assert!(text.contains("/spec/projections/1/acceptDeploys"), "{text}");
+    }
+}

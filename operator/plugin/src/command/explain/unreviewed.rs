@@ -1,0 +1,63 @@
+//! Names the way out for a request that waits for a review although its namespace requires no approval.
+
+use confman_api::ids::NamespacePath;
+use confman_api::internal::RequestState;
+use confman_api::namespace::Workflow;
+use confman_api::publish_request::PublishRequestView;
+use confman_crds::PublishRequest;
+
+use crate::backend::{http_api, kubernetes};
+use crate::client::connection::Connection;
+use crate::client::nodes::NodeConnection;
+use crate::objects::ownership::enable_review_command;
+use crate::request::state;
+use crate::request::view::outdated_reason;
+
+/// Like [`for_response`]. `None` also if the nodes cannot be reached.
+pub(super) async fn for_object(connection: &Connection, object: &PublishRequest) -> Option<String> {
+    if state(object) != Some(RequestState::PendingReview) {
+        return None;
+    }
+    let (nodes, id) = Box::pin(kubernetes::nodes_of_object(connection, object)).await.ok()?;
+    let request = http_api::get_request(&nodes, &id).await.ok()?;
+    Box::pin(for_response(&nodes, &request)).await
+}
+
+/// Returns `None` if the request is meant to wait, or waits for something else.
+pub(super) async fn for_response(nodes: &NodeConnection, request: &PublishRequestView) -> Option<String> {
+    let is_pending = request.state == RequestState::PendingReview && outdated_reason(request).is_none();
+    if !is_pending || request.key_changes().is_empty() {
+        return None;
+    }
+    let namespace = nodes.client.get_namespace(&request.namespace).await.ok()??;
+    let workflow = namespace.effective?.workflow;
+    let is_review_off = nodes.cluster_owner().await.is_some();
+    if workflow.require_approval && !is_review_off {
+        return None;
+    }
+    let mut advice = advise(&request.namespace, workflow, &request.requested_by.to_string());
+    if is_review_off {
+        advice.extend(["\nOr add admins who can review it: ", &enable_review_command()]);
+    }
+    Some(advice)
+}
+
+fn advise(path: &NamespacePath, workflow: Workflow, requester: &str) -> String {
+    let remedy = if workflow.require_approval {
+        format!(
+            "Review is off, but the workflow of {path} requires approval. To publish at once, an admin sets requireApproval: \
+             false and minApprovers: 0, there and in any namespace above that requires it."
+        )
+    } else if workflow.min_approvers > 0 {
+        format!(
+            "requireApproval: false only allows direct writes. For a publisher's requests to be published at once, an admin \
+             also sets workflow.minApprovers: 0 on {path}."
+        )
+    } else {
+        format!(
+            "{path} publishes a request at once only if its requester has the role publisher, and no approver rule, protected \
+             descendant or final key needs an approval. An admin can grant {requester} that role, or change those rules."
+        )
+    };
+    format!("{remedy} Then withdraw this request, and submit it again.")
+}

@@ -1,0 +1,45 @@
+//! Says who administers a `ConfmanCluster`, and whether review is off because one owner runs it.
+
+use std::fmt::Display;
+
+use confman_crds::ConfmanCluster;
+
+use crate::objects::conditions::find_true;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::table::WARNING;
+use crate::text::sanitize;
+
+/// `spec.owner` alone does not tell, since it may stay after review is turned on.
+pub(crate) fn is_review_off(cluster: &ConfmanCluster) -> bool {
+    let status = cluster.status.as_ref();
+    status.is_some_and(|status| find_true(&status.conditions, "ReviewOff").is_some())
+}
+
+/// Returns the owner, while review is off.
+pub(crate) fn owner(cluster: &ConfmanCluster) -> Option<&str> {
+    is_review_off(cluster).then(|| cluster.spec.owner.as_deref().unwrap_or("one admin"))
+}
+
+/// Returns the subjects that the spec makes root admins.
+pub(crate) fn root_admins(cluster: &ConfmanCluster) -> Vec<String> {
+    let spec = &cluster.spec;
+    spec.root_admins.iter().chain(&spec.owner).cloned().collect()
+}
+
+pub(crate) fn describe(owner: impl Display) -> String {
+    sanitize(&format!("{owner} owns the cluster, and publishes changes unreviewed"))
+}
+
+pub(crate) fn enable_review_command() -> String {
+    // The command needs Kubernetes, even if the caller's does not.
+    let prefix = KUBECTL_CONFMAN.to_string().replace(" --no-kubernetes", "");
+    format!("{prefix} enable-review --admins NAME,NAME")
+}
+
+pub(crate) fn render_notice(owner: impl Display) -> String {
+    format!(
+        "{WARNING}Review is off:{WARNING:#} {}.\nTo turn it on, for good: {}\n",
+        describe(owner),
+        enable_review_command()
+    )
+}

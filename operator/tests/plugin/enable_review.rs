@@ -1,0 +1,120 @@
+//! The commands in a cluster that one owner runs, and the step that turns review on.
+
+use confman_crds::{ConfigNamespace, ConfmanCluster};
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::{ensure, eventually};
+use serde_json::json;
+
+use crate::cluster::Cluster;
+use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
+
+/// Starts a cluster that `platform` owns, with the namespace `/shop`, where Ada is an editor.
+async fn start() -> Cluster {
+    let cluster = Box::pin(Cluster::owned_by("platform")).await;
+    let spec = json!({"clusterRef": {"name": "demo"}, "path": "/shop", "roles": {"editor": ["user:ada"]}});
+    let created = cluster.world.create("platform", "confignamespaces", "shop", spec).await;
+    created.expect("platform governs");
+    let namespaces = cluster.world.api::<ConfigNamespace>("admin").await;
+    namespaces.wait_condition("shop", "Ready", "True").await;
+    let clusters = cluster.world.api::<ConfmanCluster>("admin").await;
+    clusters.wait_condition("demo", "ReviewOff", "True").await;
+    cluster
+}
+
+#[track_caller]
+fn as_owner(terminal: &Terminal, arguments: &str, code: i32, parts: &[&str]) -> String {
+    let output = terminal.capture(&format!("kubectl confman --context platform {arguments}"));
+    assert_shows(&output, code, parts);
+    for wrong in ["0 of 0", "already published", "another admin approves"] {
+        assert!(!output.0.contains(wrong), "{}", output.0);
+    }
+    output.0
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn owner_changes_values_alone() {
+    let cluster = start().await;
+    let terminal = &cluster.terminal();
+    terminal.capture("echo colour=red > app.env");
+    for (arguments, shown) in [
+        ("status", "Review is off: user:platform owns"),
+        ("whoami", "enable-review --admins"),
+        ("submit shop/db pasted-by-mistake --dry-run", "would need no review"),
+        ("submit shop/db pasted-by-mistake", "published as version 1"),
+        ("submit shop/db harmless --wait --timeout 30s", "published as version 2"),
+        ("submit shop/db harmless", "live already"),
+        ("erase shop/db --version 1 --yes --timeout 2m", "Rotate the secret"),
+        ("submit shop/db other", "published as version 3"),
+        ("rollback shop/db --to-version 2", "published"),
+        ("import shop --from-file app.env", "published"),
+        ("delete shop/colour", "published"),
+        ("freeze shop", "is frozen"),
+        ("submit shop/db later", "frozen"),
+        ("unfreeze shop", "is not frozen"),
+    ] {
+        as_owner(terminal, arguments, 0, &[shown]);
+    }
+    eventually("the end of the freeze publishes it", async || {
+        let value = as_owner(terminal, "get shop/db", 0, &[]);
+        ensure(value.contains("later"), value)
+    })
+    .await;
+
+    // The exit code is that of a test setup without Deployments.
+    let (checks, _) = terminal.capture("kubectl confman --context platform doctor");
+    assert!(checks.contains("WARNING  review is off"), "{checks}");
+    assert!(
+        !checks.contains("break-glass") && !checks.contains("fewer than two"),
+        "{checks}"
+    );
+
+    assert_shows(
+        &terminal.capture("kubectl confman submit shop/limit 1"),
+        0,
+        &["0 of 1 approvals"],
+    );
+    eventually("only Ada's request is open", async || {
+        let (screen, _) = terminal.capture("kubectl confman explain");
+        ensure(screen.contains("grant user:ada that role"), screen)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn review_is_turned_on_once_and_the_new_admin_can_approve() {
+    let cluster = start().await;
+    let terminal = &cluster.terminal();
+    as_owner(terminal, "enable-review --admins platform --yes", 3, &["two people"]);
+    as_owner(
+        terminal,
+        "enable-review --admins kubernetes-admin --yes",
+        3,
+        &["not a person"],
+    );
+    as_owner(
+        terminal,
+        "enable-review --admins dan",
+        2,
+        &["cannot be undone", "--yes"],
+    );
+    let by_editor = terminal.capture("kubectl confman enable-review --admins ada --yes");
+    assert_shows(&by_editor, 3, &["Ask the owner"]);
+
+    let enable = "enable-review --admins dan --yes";
+    let shown = [
+        "demo-root-admins-reviewer created",
+        "Review is on.",
+        "No ConfigMap accepts deploys",
+    ];
+    as_owner(terminal, enable, 0, &shown);
+    assert!(!as_owner(terminal, enable, 0, &["Review is on."]).contains("rolebinding/"));
+    as_owner(terminal, "enable-review --admins cleo --yes", 3, &["nobody was added"]);
+    let clusters = cluster.world.api::<ConfmanCluster>("admin").await;
+    assert_eq!(clusters.must_get("demo").await.spec.root_admins, ["user:dan"]);
+    assert!(!as_owner(terminal, "status", 0, &[]).contains("Review is off"));
+
+    as_owner(terminal, "submit shop/limit 1", 0, &["0 of 1 approvals"]);
+    let approved = terminal.capture_confirmed("kubectl confman approve --context dan");
+    assert_shows(&approved, 0, &["published as version 1"]);
+}
