@@ -28,19 +28,26 @@ impl Approvals {
             contributors,
             required,
             requester: requester.to_owned(),
-            is_by_machine: !is_person(requester) || is_workload_identity(requester),
+            // An owner with a system name needs no extra approval, so there is none to drop.
+            is_by_machine: (!is_person(requester) && required > 1) || is_workload_identity(requester),
             ..Self::default()
         }
     }
 
-    pub(super) fn add_native(&mut self, approver: &String, login: Option<&String>, violations: &mut Vec<String>) {
+    pub(super) fn add_native(
+        &mut self,
+        approver: &String,
+        login: Option<&String>,
+        is_by_person: bool,
+        violations: &mut Vec<String>,
+    ) {
         let names: Names = [approver].into_iter().chain(login).cloned().collect();
         let mut pulls = self.pull_requests.iter();
         let has_other_part = pulls.any(|pull| self.counts_for(pull, &names));
         if self.is_contributor(&names) && !has_other_part {
             violations.push(format!("{approver} approves what they made"));
         }
-        if is_person(approver) {
+        if is_by_person {
             add_approver(&mut self.native, names);
         }
     }

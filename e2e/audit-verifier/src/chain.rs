@@ -1,5 +1,5 @@
 //! Checks the hash chain: each event names the hash of its predecessor, and log positions and times never decrease,
-//! unless two people reset the time.
+//! unless two people or the owner reset the time.
 
 use super::event::{Event, Position};
 
@@ -26,8 +26,8 @@ impl Chain {
         parse_id(id) > self.last.as_ref().map(|last| (last.index, last.seq))
     }
 
-    /// Lets the time go back if `event` confirms a reset that someone else asked for, and returns whether it does.
-    pub(super) fn follow_time_reset(&mut self, event: &Event) -> bool {
+    /// Lets the time go back if `event` is the owner's reset or confirms someone else's, and returns whether so.
+    pub(super) fn follow_time_reset(&mut self, event: &Event, is_by_owner: bool) -> bool {
         if !event.is_time_reset() {
             return false;
         }
@@ -35,7 +35,7 @@ impl Chain {
             self.reset_asked_by = Some(event.principal.clone());
             return false;
         }
-        let is_confirmed = self.reset_asked_by.take().is_some_and(|first| first != event.principal);
+        let is_confirmed = self.reset_asked_by.take().is_some_and(|first| first != event.principal) || is_by_owner;
         if is_confirmed {
             self.latest_time.clear();
         }

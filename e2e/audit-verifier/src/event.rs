@@ -148,6 +148,11 @@ impl Event {
         self.action == "request.commented" && self.principal == NODES && comment.starts_with(start)
     }
 
+    /// Whether it publishes a key of a request, reviewed or not.
+    pub(super) fn publishes_value(&self) -> bool {
+        self.workflow.is_some() && matches!(self.action.as_str(), "config.published" | "config.unreviewed")
+    }
+
     /// Whether it takes back a request or a direct write. An instant rollback has the same action, and is a new change.
     pub(super) fn ends_change(&self) -> bool {
         self.action == "config.rolled-back" && (self.workflow.is_some() || self.principal == OPERATOR)

@@ -2,14 +2,15 @@
 //! code with the product, so that a bug there is not repeated here.
 //!
 //! `verify` parses each line (`reader`, `event`), checks the hash chain (`chain`, `erasures`), versions and approvals
-//! (`rules`, `approvals`, `undo`, `standby`, `versions`). What a later release has added is only hashed (`vocabulary`,
-//! `uncertainty`).
+//! (`rules`, `approvals`, `undo`, `standby`, `versions`, `ownership`). What a later release has added is only hashed
+//! (`vocabulary`, `uncertainty`).
 
 mod approvals;
 mod chain;
 mod erasures;
 mod event;
 mod json;
+mod ownership;
 mod pull_request;
 mod reader;
 mod rules;
@@ -62,8 +63,10 @@ pub struct Report {
     pub has_end: bool,
     /// Number of changes whose approvals were checked.
     pub judged: u64,
-    /// Number of changes that are recorded as made without review.
+    /// Number of changes that are recorded as made without review, apart from `unreviewed_requests`.
     pub unreviewed: u64,
+    /// Number of published requests that needed no approval. Everything else about them was checked.
+    pub unreviewed_requests: u64,
     /// Number of changes that could not be checked, because their request or an erased approval is hidden.
     pub unjudged: u64,
     /// Number of events that were only hashed, because they have something unknown or depend on an event that has.
@@ -168,7 +171,11 @@ impl Verifier {
             }
             Ok(Line::Event(event)) => {
                 self.check_hash(event);
-                if self.chain.follow_time_reset(event) {
+                self.rules.ownership.on_event(event);
+                if self
+                    .chain
+                    .follow_time_reset(event, self.rules.ownership.is_by_owner(event))
+                {
                     self.rules.on_time_reset(event);
                 }
                 self.check_link(&event.position, anchor);
@@ -245,6 +252,7 @@ impl Verifier {
         self.chain.hash().clone_into(&mut self.report.hash);
         self.report.judged = self.rules.checked;
         self.report.unreviewed = self.rules.unreviewed;
+        self.report.unreviewed_requests = self.rules.unreviewed_requests;
         self.report.unjudged = self.rules.unchecked;
         self.report
     }

@@ -52,6 +52,9 @@ fn print_report(report: &Report) -> io::Result<()> {
         "changes: {} with enough approvals looked for, {} unreviewed, {} whose request is hidden",
         report.judged, report.unreviewed, report.unjudged
     )?;
+    if report.unreviewed_requests > 0 {
+        writeln!(out, "unreviewed requests: {}", report.unreviewed_requests)?;
+    }
     writeln!(out, "head: {}:{}", report.events, report.hash)?;
     // An altered event is often unknown too, and must not look like one of a later release.
     if let Some(reason) = report.why_incomplete().filter(|_| report.objections.is_empty()) {

@@ -1,13 +1,14 @@
 //! Checks the governance rules that the audit trail alone can show: versions have no gaps, and every reviewed change
-//! was approved, with exactly that content, by enough people.
+//! was approved, with exactly that content, by enough people. An unreviewed request is spared only the approvals.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use super::approvals::{Approvals, is_person};
+use super::approvals::Approvals;
 use super::event::{Event, NODES, Workflow, canonical_hash};
+use super::ownership::Ownership;
 use super::pull_request::{PullRequest, PullRequestId};
 use super::standby::Standby;
 use super::undo::UndoTracker;
@@ -37,8 +38,10 @@ pub(super) struct Rules {
     undos: UndoTracker,
     /// Each namespace with the pull requests that have published there.
     used_pull_requests: BTreeSet<(String, PullRequestId)>,
+    pub(super) ownership: Ownership,
     pub(super) checked: u64,
     pub(super) unreviewed: u64,
+    pub(super) unreviewed_requests: u64,
     pub(super) unchecked: u64,
 }
 
@@ -51,6 +54,7 @@ struct KeyState {
 
 struct PublishedSet {
     request_id: String,
+    action: String,
     /// The log entry that must publish the whole set.
     index: u64,
     contents: Vec<Content>,
@@ -88,14 +92,28 @@ struct Request {
     approvals: Approvals,
     /// For a recovery of root admins: the time from which it may take effect without approval.
     recovers_at: Option<Timestamp>,
+    /// Whether it has needed no approval at any time since its submission.
+    is_unreviewed: bool,
     has_ended: bool,
 }
 
 impl Request {
     fn note_state(&mut self, workflow: &Workflow) {
+        self.is_unreviewed &= workflow.state != "PendingReview";
         if let Some(standby) = &mut self.standby {
             standby.is_approved = workflow.state == "Approved";
         }
+    }
+
+    /// Returns the pull requests that the publication in `event` depends on.
+    fn check_review(&self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) -> Vec<PullRequestId> {
+        if self.is_unreviewed && claims_no_review(event, workflow) {
+            return Vec::new();
+        }
+        if claims_no_review(event, workflow) {
+            violations.push("is published as unreviewed, but its request needed approvals".to_owned());
+        }
+        self.approvals.check_enough(violations)
     }
 
     fn can_be_activated(&self) -> bool {
@@ -113,6 +131,7 @@ impl Rules {
     pub(super) fn on_hidden_event(&mut self, index: u64) {
         self.has_hidden = true;
         self.last_hidden_index = index;
+        self.ownership.on_hidden_event();
         self.on_skipped_event();
     }
 
@@ -149,7 +168,8 @@ impl Rules {
         let mut violations = Vec::new();
         let request_id = event.workflow.as_ref().map(|workflow| &workflow.request_id);
         let continues = |set: &PublishedSet| {
-            event.action == "config.published"
+            event.publishes_value()
+                && event.action == set.action
                 && request_id == Some(&set.request_id)
                 && event.position.index == set.index
         };
@@ -173,7 +193,7 @@ impl Rules {
             (action, None) if action.starts_with("request.") || action == "config.published" => {
                 violations.push("belongs to no request".to_owned());
             }
-            ("config.unreviewed", _) | (_, None) => {
+            (_, None) => {
                 let is_value = event.key.is_some() && event.change.new_version.is_some();
                 self.unreviewed += u64::from(is_value);
                 if self.versions.undoes_direct_write(event) == Some(false) {
@@ -196,13 +216,14 @@ impl Rules {
         let mut contributors = workflow.contributors.clone();
         contributors.insert(event.principal.clone());
         // A machine does not count as one of the two people, so its requests need two approvals instead of one.
-        let minimum = if is_person(&event.principal) { 1 } else { 2 };
+        let minimum = if self.ownership.is_by_person(event) { 1 } else { 2 };
         let required = workflow.required_approvals.unwrap_or(minimum);
         let is_pending = workflow.state == "PendingReview";
         if is_pending && required < minimum {
             violations.push(format!("needs {required} approvals, which are too few"));
         }
         let recovers_at = recovery_time(event, workflow);
+        let is_unreviewed = workflow.state == "Approved" && required == 0 && recovers_at.is_none();
         let standby = Standby::submitted(event, workflow);
         if standby.is_some() {
             let ids = self.standby_ids.entry(workflow.digest.clone()).or_default();
@@ -215,7 +236,8 @@ impl Rules {
             target: event_target(event),
             approvals: Approvals::new(&event.principal, contributors, required.max(minimum)),
             recovers_at,
-            has_ended: !is_pending && recovers_at.is_none(),
+            is_unreviewed,
+            has_ended: !is_pending && !is_unreviewed && recovers_at.is_none(),
         };
         let is_known = self.requests.insert(workflow.request_id.clone(), request).is_some();
         if is_known || self.activation_ids.contains(&workflow.request_id) {
@@ -246,6 +268,7 @@ impl Rules {
         if request.target.0 != event.namespace || (request.target != event_target(event) && !is_part_of_set) {
             violations.push(format!("is about another key than request {id}"));
         }
+        request.is_unreviewed &= workflow.required_approvals == Some(0);
         let approvals = &mut request.approvals;
         approvals.contributors.extend(workflow.contributors.iter().cloned());
         approvals.required = approvals.required.max(workflow.required_approvals.unwrap_or(0));
@@ -254,12 +277,15 @@ impl Rules {
 
     fn on_approved(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
         let approver = &event.principal;
-        if !is_person(approver) {
+        let is_by_person = self.ownership.is_by_person(event);
+        if !is_by_person {
             violations.push(format!("{approver} is no person and approves"));
         }
         if let Some(request) = self.find_request(&workflow.request_id, event, workflow, violations) {
             request.note_state(workflow);
-            request.approvals.add_native(approver, event.login.as_ref(), violations);
+            request
+                .approvals
+                .add_native(approver, event.login.as_ref(), is_by_person, violations);
         }
     }
 
@@ -336,6 +362,7 @@ impl Rules {
         if let Some(size) = workflow.set_size {
             let mut set = self.set.take().unwrap_or_else(|| PublishedSet {
                 request_id: workflow.request_id.clone(),
+                action: event.action.clone(),
                 index: event.position.index,
                 contents: Vec::new(),
                 is_whole: !self.has_hidden || workflow.set_position == Some(1),
@@ -368,7 +395,13 @@ impl Rules {
             self.unchecked += 1;
             return;
         }
-        if is_counted {
+        if is_counted && claims_no_review(event, workflow) {
+            self.unreviewed_requests += u64::from(is_judged);
+            self.unchecked += u64::from(!is_judged);
+            if !event.publishes_value() && self.ownership == Ownership::ReviewIsOn {
+                faults.push("changes governance without approval while review is on".to_owned());
+            }
+        } else if is_counted {
             self.checked += u64::from(is_judged);
             self.unchecked += u64::from(!is_judged);
         }
@@ -395,6 +428,7 @@ impl Rules {
         if is_activation && !self.activation_ids.insert(workflow.request_id.clone()) {
             violations.push(format!("publishes activation {} again", workflow.request_id));
         }
+        let is_by_person = self.ownership.is_by_person(event);
         let Some(request) = self.find_request(approved_id, event, workflow, violations) else {
             self.unchecked += u64::from(self.has_hidden);
             return false;
@@ -403,9 +437,9 @@ impl Rules {
             if !is_activation {
                 violations.push(format!("publishes standby change {approved_id} itself"));
             }
-            standby.check_activation(approved_id, event, workflow, violations);
+            standby.check_activation(approved_id, event, workflow, is_by_person, violations);
             // The same pull requests stand behind every activation.
-            request.approvals.check_enough(violations);
+            request.check_review(event, workflow, violations);
             return true;
         }
         request.has_ended = true;
@@ -413,7 +447,7 @@ impl Rules {
             self.unreviewed += 1;
             return false;
         }
-        for id in request.approvals.check_enough(violations) {
+        for id in request.check_review(event, workflow, violations) {
             let number = id.2;
             if !self.used_pull_requests.insert((event.namespace.clone(), id)) {
                 violations.push(format!(
@@ -496,6 +530,15 @@ impl Rules {
 
 fn event_target(event: &Event) -> (String, Option<String>) {
     (event.namespace.clone(), event.key.clone())
+}
+
+/// Whether a publication is marked as unreviewed: a value by its action, and governance by its required approvals.
+fn claims_no_review(event: &Event, workflow: &Workflow) -> bool {
+    if event.publishes_value() {
+        event.action == "config.unreviewed"
+    } else {
+        workflow.required_approvals == Some(0)
+    }
 }
 
 /// Whether `event` publishes an erasure. A change of metadata has the same action, and a key.

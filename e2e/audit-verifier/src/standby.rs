@@ -3,7 +3,6 @@
 
 use jiff::Timestamp;
 
-use super::approvals::is_person;
 use super::event::{Event, Workflow};
 use super::terms::Terms;
 
@@ -20,17 +19,24 @@ impl Standby {
         let availability = event.time().zip(terms.available_for);
         Some(Self {
             terms: terms.clone(),
-            is_approved: false,
+            is_approved: workflow.state == "Approved",
             available_until: availability.and_then(|(at, period)| at.checked_add(period).ok()),
         })
     }
 
-    pub(super) fn check_activation(&self, id: &str, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
+    pub(super) fn check_activation(
+        &self,
+        id: &str,
+        event: &Event,
+        workflow: &Workflow,
+        is_by_person: bool,
+        violations: &mut Vec<String>,
+    ) {
         let terms = workflow.terms.as_ref();
         let period = terms.and_then(|terms| terms.expires_after);
         let rules = [
             (self.is_approved, "while it is not approved"),
-            (is_person(&event.principal), "by a machine"),
+            (is_by_person, "by a machine"),
             (event.time() < self.available_until, "after its availability"),
             (
                 period.is_some() && period <= self.terms.expires_after,

@@ -79,7 +79,7 @@ impl Versions {
         let source = match terms.map(|terms| terms.is_some_and(|it| it.expires_after.is_some())) {
             None => Source::Direct,
             Some(false) => Source::Request,
-            Some(true) if event.action == "config.published" => Source::Temporary,
+            Some(true) if event.publishes_value() => Source::Temporary,
             Some(true) => Source::EndOfTemporary,
         };
         let version = Version {

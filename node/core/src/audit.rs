@@ -55,7 +55,7 @@ pub enum AuditAction {
     /// A reviewed value went live.
     #[serde(rename = "config.published")]
     ConfigPublished,
-    /// A key was written or deleted without review, in a namespace that allows it.
+    /// A key was written or deleted without review, directly or by the event's unreviewed request.
     #[serde(rename = "config.unreviewed")]
     ConfigUnreviewed,
     /// An earlier version was republished, by an instant rollback or by the undo of the event's request.
@@ -351,6 +351,36 @@ impl AuditEvent {
             trace_id,
             workflow,
         })
+    }
+
+    /// Whether its request needs no approval as of this event. A recovery of root admins, the only scheduled change of
+    /// governance, waits for objections instead.
+    pub fn is_of_unreviewed_request(&self) -> bool {
+        self.workflow.as_ref().is_some_and(|workflow| {
+            let recovers_admins = workflow.operation == Some(Operation::Govern) && workflow.terms.publish_at.is_some();
+            workflow.required_approvals == Some(0) && !recovers_admins
+        })
+    }
+
+    /// Whether it puts its request into force. Of a change set's events, only the first counts.
+    fn publishes_request(&self) -> bool {
+        let is_other_step = matches!(
+            self.action,
+            AuditAction::RequestSubmitted
+                | AuditAction::RequestApproved
+                | AuditAction::RequestRejected
+                | AuditAction::RequestWithdrawn
+                | AuditAction::RequestSuperseded
+                | AuditAction::RequestCommented
+                | AuditAction::ConfigRolledBack
+                | AuditAction::DraftUpdated
+                | AuditAction::DraftDeleted
+        );
+        !is_other_step
+            && self
+                .workflow
+                .as_ref()
+                .is_some_and(|it| it.set_position.unwrap_or(1) == 1)
     }
 
     /// Whether a root admin asks for a reset of the log's time, or completes one.

@@ -57,6 +57,13 @@ impl Cluster {
         encryption_keys: Option<&str>,
         binary: Option<PathBuf>,
     ) -> Self {
+        let spec =
+            json!({"rootAdmins": ["user:platform", "user:bob", "key:ops"], "identity": identity, "defaults": defaults});
+        Box::pin(Self::with_spec(spec, encryption_keys, binary)).await
+    }
+
+    /// Starts a cluster whose governance is in `spec`. It must make `user:platform` a root admin.
+    pub(crate) async fn with_spec(mut spec: Value, encryption_keys: Option<&str>, binary: Option<PathBuf>) -> Self {
         let world = World::empty().await;
         world.bind_role("confman-view", &["ada", "bob"]).await;
         world.bind_role("confman-governor", &["bob"]).await;
@@ -66,8 +73,9 @@ impl Cluster {
         let operator = world.run_operator(&nodes, true).await;
         let keys = json!({"metadata": {"name": "api-keys"}, "stringData": {"ops": Digest::of(OPS_API_KEY.as_bytes()).to_string()}});
         world.api::<Secret>("admin").await.must_create(keys).await;
-        let mut spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform", "user:bob", "key:ops"],
-            "identity": identity, "defaults": defaults, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
+        spec["replicas"] = json!(1);
+        spec["image"] = json!("localhost/confman-node:dev");
+        spec["auth"] = json!({"apiKeysSecretRef": {"name": "api-keys"}});
         if let Some(keys) = encryption_keys {
             let secret = json!({"metadata": {"name": "sealing"}, "stringData": {"keys": keys}});
             world.api::<Secret>("admin").await.must_create(secret).await;

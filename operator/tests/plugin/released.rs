@@ -6,6 +6,7 @@
 
 mod histories;
 mod shop;
+mod unreviewed;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

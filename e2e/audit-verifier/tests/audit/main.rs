@@ -7,6 +7,7 @@ mod pull_requests;
 mod temporary;
 mod undo;
 mod unknown;
+mod unreviewed;
 mod workflows;
 
 use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
 use confman_core::cluster_version::REVIEW_RULES_VERSION;
 use confman_core::publish_request::RequestState;
 use confman_testing::acts::any_history;
@@ -15,7 +15,7 @@ use confman_testing::world::World;
 use proptest::strategy::{Strategy, ValueTree as _};
 use proptest::test_runner::{Config, TestRunner};
 
-use crate::{export, verify_lines};
+use crate::{export, unreviewed, verify_lines};
 
 /// Number of requests to run, unless `CONFMAN_WORKFLOWS` overrides it.
 const DEFAULT_WORKFLOWS: u64 = 3000;
@@ -43,7 +43,20 @@ fn play_seeded(number: u64) -> World {
 type Scenario = (&'static str, fn(&AuditEvent) -> bool);
 
 /// Scenarios that must each occur regularly; otherwise the run proves nothing about them.
-const SCENARIOS: [Scenario; 8] = [
+const SCENARIOS: [Scenario; 13] = [
+    ("unreviewed change sets", |event| {
+        event.is_of_unreviewed_request() && matches!(&event.workflow, Some(it) if it.set_position == Some(2))
+    }),
+    ("unreviewed activations", |event| {
+        event.is_of_unreviewed_request() && event.detail().kind == AuditKind::StandbyActivated
+    }),
+    ("unreviewed requests that were taken back", |event| {
+        event.is_of_unreviewed_request() && event.action == AuditAction::ConfigRolledBack
+    }),
+    ("settings that the owner changed alone", |event| {
+        event.is_of_unreviewed_request() && event.action == AuditAction::NamespaceUpdated
+    }),
+    ("clusters that turned review on", AuditEvent::turns_review_on),
     (
         "pull requests that completed the approvals",
         |event| matches!(&event.workflow, Some(it) if it.pull_request.is_some() && it.state == RequestState::Approved),
@@ -88,16 +101,23 @@ impl Counters {
         while self.workflows.load(Ordering::Relaxed) < target {
             let number = first_seed() + self.histories.fetch_add(1, Ordering::Relaxed);
             let world = play_seeded(number);
-            let report = verify_lines(&export(&world, |_| true), None);
-            assert_eq!(report.objections, [], "history {number}: {:#?}", world.state.audit());
             let events = world.state.audit().iter();
             let submitted = events.filter(|event| event.action == AuditAction::RequestSubmitted);
             self.workflows.fetch_add(submitted.count() as u64, Ordering::Relaxed);
-            self.checked.fetch_add(report.judged, Ordering::Relaxed);
-            for ((_, is_match), count) in SCENARIOS.iter().zip(&self.scenarios) {
-                let matching = world.state.audit().iter().filter(|event| is_match(event));
-                count.fetch_add(matching.count() as u64, Ordering::Relaxed);
+            self.verify(&world, number);
+            if number.is_multiple_of(4) {
+                self.verify(&unreviewed::play(&seeded(&unreviewed::any_history(), number)), number);
             }
+        }
+    }
+
+    fn verify(&self, world: &World, number: u64) {
+        let report = verify_lines(&export(world, |_| true), None);
+        assert_eq!(report.objections, [], "history {number}: {:#?}", world.state.audit());
+        self.checked.fetch_add(report.judged, Ordering::Relaxed);
+        for ((_, is_match), count) in SCENARIOS.iter().zip(&self.scenarios) {
+            let matching = world.state.audit().iter().filter(|event| is_match(event));
+            count.fetch_add(matching.count() as u64, Ordering::Relaxed);
         }
     }
 }

@@ -230,17 +230,19 @@ impl Client {
         namespace: &NamespacePath,
         query: &AuditQuery,
     ) -> Result<AuditExport, ClientError> {
-        let (mut is_full, mut has_all_times, mut has_all_undos) = (true, true, true);
+        let (mut is_full, mut has_all_times, mut has_all_requests) = (true, true, true);
         loop {
             let parameters = query
                 .add_to_query(self.read_query())
                 .with_flag("full", is_full)
                 .with_flag("allTimes", has_all_times);
             match self
-                .start_export(namespace, parameters.with_flag("allUndos", has_all_undos))
+                .start_export(namespace, parameters.with_flag("allRequests", has_all_requests))
                 .await
             {
-                Err(error) if has_all_undos && refused_parameter(&error) == Some("allUndos") => has_all_undos = false,
+                Err(error) if has_all_requests && refused_parameter(&error) == Some("allRequests") => {
+                    has_all_requests = false
+                }
                 Err(error) if has_all_times && refused_parameter(&error) == Some("allTimes") => has_all_times = false,
                 Err(error) if is_full && refused_parameter(&error) == Some("full") => is_full = false,
                 answer => return answer,

@@ -90,8 +90,8 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
         "for a full, unfiltered export of /: true to include the events whose time was later reset",
     ),
     parameter(
-        "allUndos",
-        "for an export: true to include automatic undos after the undo window",
+        "allRequests",
+        "for an export: true to include the events that verifiers before 0.7.0 would reject",
     ),
     LIMIT,
     CURSOR,

@@ -63,6 +63,7 @@ pub struct VerifiedChain {
     last: Option<ChainLink>,
     erased: u64,
     opaque: u64,
+    unreviewed_requests: u64,
     /// By the position of its attestation, each erased event's ID with its stored and its computed hash.
     unattested: BTreeMap<(u64, u32), (String, Digest, Digest)>,
 }
@@ -96,6 +97,7 @@ impl VerifiedChain {
             self.await_attestation(event.erased_in(), (event.id.clone(), event.hash, computed))?;
         }
         self.attest(event)?;
+        self.unreviewed_requests += u64::from(event.is_of_unreviewed_request() && event.publishes_request());
         if let Some(last) = self.last.as_mut().filter(|_| event.is_time_reset()) {
             last.time = event.time;
         }
@@ -120,6 +122,11 @@ impl VerifiedChain {
             hash: stub.hash,
         };
         self.append_link(&stub.id, stub.previous_hash, link)
+    }
+
+    /// Number of unreviewed requests that the events so far have published.
+    pub const fn unreviewed_requests(&self) -> u64 {
+        self.unreviewed_requests
     }
 
     /// Number of events so far that could only be hashed.

@@ -14,6 +14,7 @@ use super::wording::{
 use super::{AuditAction, AuditEvent, AuditWorkflow};
 use crate::erasure::Erasure;
 use crate::ids::{RequestId, Timestamp};
+use crate::ownership::{REVIEW_IS_OFF, REVIEW_IS_ON};
 use crate::principal::Principal;
 use crate::publish_request::{Operation, PublishRequest, Step, StepKind};
 
@@ -125,6 +126,18 @@ impl AuditEvent {
         detail
     }
 
+    /// Whether it initialises a cluster that has an owner.
+    pub fn names_owner(&self) -> bool {
+        self.action == AuditAction::ClusterInitialised
+            && self.comment.as_deref().is_some_and(|it| it.starts_with(REVIEW_IS_OFF))
+    }
+
+    pub fn turns_review_on(&self) -> bool {
+        self.action == AuditAction::NamespaceUpdated
+            && self.actor.principal == Principal::nodes()
+            && self.comment.as_deref() == Some(REVIEW_IS_ON)
+    }
+
     /// Describes this event for the timeline of request `id`, if it moves or ends a rollout of that request.
     pub fn rollout_step_of(&self, id: &RequestId) -> Option<String> {
         if let Some(workflow) = &self.workflow {
@@ -190,7 +203,7 @@ fn request_event(event: &AuditEvent, workflow: &AuditWorkflow) -> Option<AuditDe
         AuditAction::RequestSuperseded => AuditDetail::with_note(AuditKind::RequestSuperseded, comment),
         AuditAction::RequestWithdrawn => withdrawal(comment?)?,
         AuditAction::RequestCommented => remark(event, comment?)?,
-        AuditAction::ConfigPublished if workflow.terms.standby.is_some() => {
+        AuditAction::ConfigPublished | AuditAction::ConfigUnreviewed if workflow.terms.standby.is_some() => {
             AuditDetail::with_text(AuditKind::StandbyActivated, comment.and_then(after_own_words))
         }
         AuditAction::ConfigRolledBack if is_by_nodes => AuditDetail::new(AuditKind::RequestExpired),
@@ -209,6 +222,10 @@ fn request_event(event: &AuditEvent, workflow: &AuditWorkflow) -> Option<AuditDe
 fn direct_event(event: &AuditEvent) -> Option<AuditDetail> {
     if event.action == AuditAction::SchemaStored && event.change.as_ref()?.new_version.is_none() {
         return Some(AuditDetail::new(AuditKind::SchemaDeleted));
+    }
+    // Verifiers rely on these comments, so they have no part that an erasure could remove.
+    if event.names_owner() || event.turns_review_on() {
+        return Some(AuditDetail::new(AuditKind::named_after(event.action)));
     }
     let comment = event.comment.as_deref()?;
     let is_by_system = is_system(&event.actor.principal);

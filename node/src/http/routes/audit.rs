@@ -74,7 +74,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             shows_erased: ctx.bool_parameter("erased")?,
             is_full: ctx.bool_parameter("full")?,
             has_all_times: ctx.bool_parameter("allTimes")?,
-            has_all_undos: ctx.bool_parameter("allUndos")?,
+            has_all_requests: ctx.bool_parameter("allRequests")?,
             is_readable: Box::new(is_readable),
             filter,
         };

@@ -45,6 +45,8 @@ pub struct EventDetails {
     pub request_id: Option<String>,
     /// The request's state after the event.
     pub state: Option<String>,
+    /// Whether the request needs no approval.
+    pub is_unreviewed: bool,
     /// For an approval in a pull request, its last approver rather than the nodes that recorded it.
     pub actor: String,
     /// The request's digest, which reviewers approve, or the value's digest if there was no request.
@@ -99,6 +101,7 @@ impl EventDetails {
             version: change.and_then(|change| change.new_version),
             request_id: workflow.map(|workflow| workflow.request_id.to_string()),
             state: workflow.map(|workflow| workflow.state.to_string()),
+            is_unreviewed: audit_event.is_of_unreviewed_request(),
             actor: actor.to_string(),
             digest: digest.map(|digest| digest.to_string()),
             cause: if is_waiting {
@@ -158,6 +161,7 @@ impl EventDetails {
             WebhookEvent::Rejected if is_by_leader => "A standby or expiring change needs attention",
             WebhookEvent::RolledBack if is_by_leader => "A change has expired",
             WebhookEvent::Published if self.cause.is_some() => "A standby change was activated",
+            WebhookEvent::Submitted if self.is_unreviewed => "An unreviewed request was submitted",
             WebhookEvent::Submitted => "A publish request waits for review",
             WebhookEvent::Approved if !self.pull_requests.is_empty() => {
                 "A publish request was approved in a pull request"
@@ -191,13 +195,15 @@ impl EventDetails {
             .map(|reason| reason.replace(['\r', '\n', '\t'], " "));
         let key = self.key.as_deref().map(to_shown);
         let cause = self.cause.as_deref().map(to_shown);
+        let mark = if self.is_unreviewed { ", unreviewed" } else { "" };
+        let state = self.state.as_ref().map(|state| format!("{state}{mark}"));
         let fields = [
             ("Namespace", Some(self.namespace.as_str())),
             ("Key", key.as_deref()),
             ("Keys", keys.as_deref()),
             ("Version", version.as_deref()),
             ("Request", self.request_id.as_deref()),
-            ("State", self.state.as_deref()),
+            ("State", state.as_deref()),
             ("By", Some(by.as_str())),
             (REASON_LABEL, reason.as_deref()),
             ("Cause", cause.as_deref()),
@@ -300,6 +306,7 @@ mod tests {
             version: Some(3),
             request_id: Some("r1".to_owned()),
             state: Some("Published".to_owned()),
+            is_unreviewed: false,
             actor: actor.to_owned(),
             digest: Some("sha256:ab".to_owned()),
             cause: None,
@@ -326,6 +333,20 @@ mod tests {
     #[test]
     fn the_body_for_teams_is_an_adaptive_card() {
         insta::assert_json_snapshot!(body("user:ada", WebhookFormat::Teams));
+    }
+
+    #[test]
+    fn unreviewed_request_is_marked() {
+        let details = EventDetails {
+            is_unreviewed: true,
+            ..facts("user:ada")
+        };
+        assert_eq!(generic::render_body(&details)["data"]["unreviewed"], true);
+        assert!(
+            details
+                .labelled_fields()
+                .contains(&("State", "Published, unreviewed".to_owned()))
+        );
     }
 
     #[test]

@@ -247,9 +247,15 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
             chain.opaque()
         )));
     }
-    options.output.print(end, || {
+    let unreviewed = chain.unreviewed_requests();
+    let summary = json!({"count": end.count, "hidden": end.hidden, "hash": end.hash, "unreviewedRequests": unreviewed});
+    options.output.print(&summary, || {
+        let note = match unreviewed {
+            0 => String::new(),
+            count => format!("Requests published without review: {count}.\n"),
+        };
         format!(
-            "{SUCCESS}The audit log is intact:{SUCCESS:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
+            "{SUCCESS}The audit log is intact:{SUCCESS:#} {} events, {} of them not shown to you.\n{note}It ends with {}\n\
              {DIM}Save this hash: if a later log verifies but no longer contains it, the log was rewritten.{DIM:#}\n",
             end.count, end.hidden, end.hash
         )

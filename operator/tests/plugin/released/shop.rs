@@ -24,6 +24,16 @@ pub(super) struct Shop {
 impl Shop {
     /// Starts the `baseline` node, or else that of this build, and publishes `colour` as blue.
     pub(super) async fn start(baseline: Option<PathBuf>) -> Self {
+        let spec = json!({"rootAdmins": ["user:platform", "user:bob", "key:ops"]});
+        let shop = Self::empty(spec, baseline).await;
+        let workflow = json!({"requireApproval": true, "minApprovers": 1});
+        shop.set_settings(json!({"governance": {"workflow": workflow}})).await;
+        shop.submit_and_approve(json!({"value": "blue"})).await;
+        shop
+    }
+
+    /// Starts a cluster with the governance in `spec`, and without `/shop`.
+    pub(super) async fn empty(mut spec: Value, baseline: Option<PathBuf>) -> Self {
         let key = SigningKey::from_bytes(&[3; 32]);
         let public = URL_SAFE_NO_PAD.encode(key.verifying_key().to_bytes());
         let jwks = json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "k", "alg": "EdDSA", "x": public}]});
@@ -31,17 +41,14 @@ impl Shop {
             "usernameClaim": "sub", "subjects": "people", "jwks": jwks.to_string()});
         let aliases = json!({"user:corp/ada": "user:platform", "user:corp/bob": "user:bob"});
         let is_baseline = baseline.is_some();
-        let cluster = Cluster::with_node_binary(json!({"issuers": [issuer], "aliases": aliases}), baseline).await;
-        let shop = Self {
+        spec["identity"] = json!({"issuers": [issuer], "aliases": aliases});
+        let cluster = Box::pin(Cluster::with_spec(spec, None, baseline)).await;
+        Self {
             ada: Person::new(&cluster, &key, "ada"),
             bob: Person::new(&cluster, &key, "bob"),
             cluster,
             is_baseline,
-        };
-        let workflow = json!({"requireApproval": true, "minApprovers": 1});
-        shop.set_settings(json!({"governance": {"workflow": workflow}})).await;
-        shop.submit_and_approve(json!({"value": "blue"})).await;
-        shop
+        }
     }
 
     pub(super) async fn settings(&self) -> Value {

@@ -45,8 +45,8 @@ pub(super) struct ExportScope {
     pub(super) is_full: bool,
     /// Whether events whose time was later reset are shown. Verifiers before 0.6.0 reject a time that goes back.
     pub(super) has_all_times: bool,
-    /// Whether automatic undos after the undo window are shown. Verifiers before 0.7.0 report them as violations.
-    pub(super) has_all_undos: bool,
+    /// Whether the events for which [`breaks_earlier_rules`] holds are shown.
+    pub(super) has_all_requests: bool,
     /// Returns whether an event inside `namespace` may be read by the caller.
     pub(super) is_readable: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
 }
@@ -59,8 +59,15 @@ impl ExportScope {
     }
 
     /// Returns the resets whose wrongly dated events are hidden. Those can be verified only together with their reset.
-    fn hiding_resets(&self, view: &SnapshotView<'_>, cluster: &ClusterRecord) -> Result<TimeResets, ReadError> {
-        let is_whole = self.has_all_times && self.is_full && self.filter.is_empty();
+    fn hiding_resets(
+        &self,
+        view: &SnapshotView<'_>,
+        cluster: &ClusterRecord,
+        had_owner: bool,
+    ) -> Result<TimeResets, ReadError> {
+        // The verifier of 0.6.0 rejects a reset by the owner alone.
+        let accepts_resets = self.has_all_times && (self.has_all_requests || !had_owner);
+        let is_whole = accepts_resets && self.is_full && self.filter.is_empty();
         for reset in &cluster.time_resets.done {
             if !is_whole
                 || !view
@@ -89,11 +96,16 @@ impl ExportScope {
         self.may_cover(view, cluster, |event| Ok(needs_full_export(event)))
     }
 
-    fn may_hide_late_undo(&self, view: &SnapshotView<'_>, cluster: &ClusterRecord) -> Result<bool, ReadError> {
-        if self.has_all_undos || !cluster.has(Feature::LateUndo) {
+    fn may_hide_requests(
+        &self,
+        view: &SnapshotView<'_>,
+        cluster: &ClusterRecord,
+        had_owner: bool,
+    ) -> Result<bool, ReadError> {
+        if self.has_all_requests || !cluster.has(Feature::LateUndo) {
             return Ok(false);
         }
-        self.may_cover(view, cluster, |event| is_late_undo(view, event))
+        self.may_cover(view, cluster, |event| breaks_earlier_rules(view, event, had_owner))
     }
 
     /// Whether it covers a matching event from cluster version 5 on, or there are too many events to tell.
@@ -124,6 +136,37 @@ impl ExportScope {
         })?;
         failed.map_or(Ok(!found.items.is_empty() || found.next.is_some()), Err)
     }
+}
+
+fn began_with_owner(view: &SnapshotView<'_>) -> Result<bool, ReadError> {
+    let range = AuditRange {
+        from: Bound::Unbounded,
+        to: Bound::Unbounded,
+        order: ScanOrder::OldestFirst,
+        limit: 1,
+        walk: 1,
+    };
+    let first = view.audit_in_subtree(&NamespacePath::root(), range, |event| {
+        if event.names_owner() {
+            FilterAction::Keep
+        } else {
+            FilterAction::End
+        }
+    })?;
+    Ok(!first.items.is_empty())
+}
+
+/// Whether verifiers before 0.7.0 may report a violation because of `event`. They know no unreviewed request and no late
+/// undo, and may take the owner for a machine. They skip the rest of a request whose submission is hidden.
+fn breaks_earlier_rules(view: &SnapshotView<'_>, event: &AuditEvent, is_review_off: bool) -> Result<bool, ReadError> {
+    let Some(workflow) = &event.workflow else {
+        return Ok(false);
+    };
+    if event.action == AuditAction::ConfigUnreviewed {
+        // They count this as a direct write, which is permanent and looks past nothing.
+        return Ok(workflow.terms.expires_after.is_some() || needs_full_export(event));
+    }
+    Ok(is_review_off || event.is_of_unreviewed_request() || is_late_undo(view, event)?)
 }
 
 /// Whether the operator undoes a request in `event`, after the undo window that the request was approved with.
@@ -169,7 +212,7 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
     if !requested {
         reject_parameters(
             ctx,
-            &["erased", "full", "allTimes", "allUndos"],
+            &["erased", "full", "allTimes", "allRequests"],
             "is for an export; a page always has such events",
         )?;
         return Ok(false);
@@ -204,13 +247,14 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     let permit = Arc::clone(app.audit_permits()).acquire_owned().await;
     // This view is at least as new as the head, so the search misses no event of the export.
     let search = app.read_blocking(move |view| {
-        let hiding_resets = scope.hiding_resets(view, &cluster)?;
-        let has_gaps = !hiding_resets.is_unused() || scope.may_hide_late_undo(view, &cluster)?;
+        let had_owner = began_with_owner(view)?;
+        let hiding_resets = scope.hiding_resets(view, &cluster, had_owner)?;
+        let has_gaps = !hiding_resets.is_unused() || scope.may_hide_requests(view, &cluster, had_owner)?;
         let filtered = has_gaps || scope.needs_filtered_flag(view, &cluster)?;
         drop(permit);
-        Ok((scope, filtered, has_gaps, hiding_resets))
+        Ok((scope, filtered, has_gaps, hiding_resets, had_owner))
     });
-    let (scope, filtered, has_gaps, hiding_resets) = search.await?;
+    let (scope, filtered, has_gaps, hiding_resets, had_owner) = search.await?;
     let begin = AuditLine::Begin(AuditBegin {
         format: AuditBegin::FORMAT,
         cluster_id,
@@ -228,6 +272,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         permits: Arc::clone(app.audit_permits()),
         scope,
         hiding_resets,
+        is_review_off: had_owner,
         head,
         last_index: applied.map_or(0, |it| it.index),
         last_position: None,
@@ -251,6 +296,8 @@ struct AuditExporter {
     permits: Arc<Semaphore>,
     scope: ExportScope,
     hiding_resets: TimeResets,
+    /// As of the event that is being exported.
+    is_review_off: bool,
     head: AuditHead,
     /// The export has the events of every log entry up to this one.
     last_index: u64,
@@ -325,7 +372,9 @@ impl AuditExporter {
 
     /// An erased event is shown only together with its attestation, without which it would count as altered.
     fn is_shown(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<bool> {
-        if !self.scope.has_all_undos && is_late_undo(view, event).map_err(io::Error::other)? {
+        if !self.scope.has_all_requests
+            && breaks_earlier_rules(view, event, self.is_review_off).map_err(io::Error::other)?
+        {
             if is_undo_beneath(event) && self.scope.is_full && self.scope.covers(event) {
                 // Later events with `restsOn` may depend on this one, so the rest of the export hides them too.
                 self.scope.is_full = false;
@@ -359,6 +408,7 @@ impl AuditExporter {
             self.hidden += 1;
             AuditLine::Hidden(event.to_stub())
         };
+        self.is_review_off &= !event.turns_review_on();
         self.exported += 1;
         self.last_position = Some(AuditPosition {
             index: event.position.index,

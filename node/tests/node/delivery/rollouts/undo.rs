@@ -180,7 +180,7 @@ async fn export_has_a_stub_for_a_late_undo_unless_asked() {
         for (query, is_hidden) in [
             ("", is_late),
             ("?full=true&allTimes=true", is_late),
-            ("?full=true&allUndos=true", false),
+            ("?full=true&allRequests=true", false),
         ] {
             let path = format!("/audit{}{query}", staged.path);
             let export = ada.get(&path).header("accept", "application/x-ndjson").await;

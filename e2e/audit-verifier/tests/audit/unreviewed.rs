@@ -1,0 +1,136 @@
+//! The verifiers must count unreviewed requests, and the independent one must spare them nothing but approvals.
+
+mod history;
+
+use confman_core::audit::VerifiedChain;
+use confman_core::proposal::{Command, ResetTime};
+use confman_core::publish_request::{Decision, Terms};
+use confman_testing::builders::{caller, path, seconds, workflow};
+use confman_testing::world::World;
+use serde_json::Value;
+
+use self::history::Step::{Activate, EnableReview, Govern, Review, Submit, Wait};
+use self::history::{History, OWNER, Step, expiring, standby};
+pub(crate) use self::history::{any_history, play};
+use crate::{APPROVED, PUBLISHED, assert_valid, export, forge, other_digest, verify_lines};
+
+const UNREVIEWED: &str = "config.unreviewed";
+
+fn with_owner(steps: &[Step]) -> World {
+    play(&History {
+        has_owner: true,
+        steps: steps.to_vec(),
+    })
+}
+
+#[track_caller]
+fn assert_counts(world: &World, reviewed: u64, unreviewed: u64) {
+    let report = verify_lines(&export(world, |_| true), None);
+    assert_valid(&report);
+    assert_eq!((report.judged, report.unreviewed_requests), (reviewed, unreviewed));
+    let mut chain = VerifiedChain::default();
+    for event in world.state.audit() {
+        chain.push(event).expect("an intact chain");
+    }
+    assert_eq!(chain.unreviewed_requests(), unreviewed);
+    let partial = export(world, |event| event.resource.namespace == path("/payments"));
+    assert_valid(&verify_lines(&partial, None));
+}
+
+#[track_caller]
+fn assert_objection(world: &World, reason: &str, change: impl FnMut(&mut Value) -> bool) {
+    let forged = forge(&export(world, |_| true), change);
+    let objections = format!("{:?}", verify_lines(&forged, None).objections);
+    assert!(objections.contains(reason), "{reason:?} in {objections}");
+}
+
+/// Overwrites the member at `pointer` in the events with this action.
+fn edit<'a>(action: &'a str, pointer: &'a str, text: &'a str) -> impl FnMut(&mut Value) -> bool + 'a {
+    move |event: &mut Value| {
+        if event["action"] == action {
+            *event.pointer_mut(pointer).expect("a member") = text.into();
+        }
+        true
+    }
+}
+
+fn without_owner() -> impl FnMut(&mut Value) -> bool {
+    edit("cluster.initialised", "/comment", "nothing")
+}
+
+#[test]
+fn content_change_set_and_expiry_are_checked() {
+    let world = with_owner(&[Submit(OWNER, expiring()), Wait(0), Wait(60)]);
+    assert_counts(&world, 0, 1);
+    let (other, early) = (other_digest(), seconds(59).to_string());
+    assert_objection(
+        &world,
+        "not what was approved",
+        edit(UNREVIEWED, "/change/newDigest", &other),
+    );
+    assert_objection(&world, "only a part", |event| event["workflow"]["setPosition"] != 2);
+    assert_objection(&world, "before it expires", edit("config.rolled-back", "/time", &early));
+    assert_objection(&world, "0 approvals of 1", edit(UNREVIEWED, "/action", PUBLISHED));
+}
+
+#[test]
+fn standby_change_is_available_at_once_to_people() {
+    let world = with_owner(&[Submit("bob", standby()), Activate(OWNER, 0), Wait(60)]);
+    assert_counts(&world, 0, 1);
+    assert_objection(&world, "by a machine", without_owner());
+}
+
+#[test]
+fn request_that_returned_to_review_needs_another_person() {
+    let world = with_owner(&[
+        Submit("bob", Terms::default()),
+        Govern(OWNER, Some(workflow(1)), "bob"),
+        Wait(0),
+        Review(OWNER, 0, Decision::Approve),
+    ]);
+    assert_counts(&world, 1, 0);
+    assert_objection(&world, "needed approvals", edit(PUBLISHED, "/action", UNREVIEWED));
+    assert_objection(
+        &world,
+        "approves what they made",
+        edit(APPROVED, "/actor/principal", "user:bob"),
+    );
+    assert_objection(&world, "is no person", without_owner());
+}
+
+#[test]
+fn owner_governs_and_is_a_person_only_until_review_is_on() {
+    let world = with_owner(&[
+        EnableReview,
+        Wait(0),
+        Submit("ada", Terms::default()),
+        Review("bob", 0, Decision::Approve),
+    ]);
+    assert_counts(&world, 1, 1);
+    assert_objection(&world, "while review is on", without_owner());
+    assert_objection(
+        &world,
+        "is no person",
+        edit(APPROVED, "/actor/principal", "user:system:admin"),
+    );
+    assert_objection(&world, "while review is on", |event| {
+        if event["action"] == "namespace.created" {
+            event["action"] = "namespace.updated".into();
+            event["actor"]["principal"] = "user:system:confman-node".into();
+            event["comment"] = "review is on".into();
+        }
+        true
+    });
+}
+
+#[test]
+fn owner_alone_resets_the_time() {
+    let mut world = with_owner(&[Submit(OWNER, Terms::default()), Wait(7200)]);
+    world.now = seconds(100);
+    let (actor, time) = (caller(OWNER), world.now);
+    world
+        .apply(Command::ResetTime(ResetTime { actor, time }))
+        .expect("a reset");
+    assert_counts(&world, 0, 1);
+    assert_objection(&world, "is earlier than", without_owner());
+}
