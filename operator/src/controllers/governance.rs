@@ -53,7 +53,7 @@ pub(crate) fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, mut c
         );
     } else if cause.reason == Reason::NotDelegated {
         cause.message = format!(
-            "{}. This object is retried once a root admin has added that entry and another has approved it. For the \
+            "{}. This object is retried once a root admin has added that entry and, if review is on, another has approved it. For the \
              commands, run: kubectl confman -n {} doctor",
             cause.message,
             object.namespace().unwrap_or_default()

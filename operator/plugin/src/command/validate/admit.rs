@@ -125,7 +125,7 @@ impl Conversion<'_> {
         let spec: ConfmanClusterSpec = self.parse()?;
         self.record(validate("spec", &spec));
         let defaults = self.record(translate::cluster_defaults(&spec));
-        let mut governance = self.record(translate::cluster_governance(&spec))?;
+        let mut governance = self.record(translate::initial_governance(&spec))?;
         governance.identity = governance.identity.with_defaults();
         self.warn("/spec/rootAdmins", translate::admins_warning(&governance));
         self.warn(
