@@ -14,7 +14,7 @@ export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/confman/tools/bin:$(PATH):/usr/
 # These targets spend their time compiling, so they build without optimisation, as plain `cargo` does. The others run
 # long enough to gain from it. Both builds share the target directory.
 UNOPTIMISED_GOALS := run run-build demo demo-down install-plugin krew prepare build check lint lint-all verify fix generate \
-	plugin-output rustdoc check-macos test e2e
+	plugin-output rustdoc check-macos test e2e test-tutorial
 ifneq ($(filter-out $(UNOPTIMISED_GOALS),$(MAKECMDGOALS)),)
 export CARGO_PROFILE_DEV_OPT_LEVEL ?= 1
 endif
@@ -174,6 +174,11 @@ nightly: ## Run the long suites of e2e/nightly.txt in sequence, and print a tabl
 e2e: prepare build ## Run only the end-to-end test on real pods
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(STEP) "end-to-end test on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
+
+.PHONY: test-tutorial
+test-tutorial: prepare build ## Run the commands of the README and the tutorial on a new Kubernetes (real pods; as root)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "the tutorial on real pods" cargo test --workspace --locked --test e2e -- tutorial:: --ignored --nocapture
 
 .PHONY: lifecycle
 # The nodes take over a rollout only once the cluster version is raised, which takes an hour by default.

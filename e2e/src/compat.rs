@@ -137,6 +137,11 @@ pub(crate) mod story {
         reconfigure_during_reads as change_while_it_is_read, run_demo as play, run_demo_on_release as play_released,
         run_quick_start as quick_start, run_setup as begin,
     };
+
+    pub fn run_tutorial(demo: &crate::story::DemoContext<'_>) -> anyhow::Result<String> {
+        crate::story::run_tutorial_on_new_cluster(demo.console)?;
+        Ok("the commands of the tutorial work".to_owned())
+    }
 }
 pub(crate) mod story_shell {
     pub use crate::story::shell::rc_file as file;

@@ -45,7 +45,7 @@ pub use readme::run_quick_start;
 pub use recording::record_resources;
 pub use rollout_cases::RolloutCases;
 pub use rollout_variants::OPERATOR_KILL_STEPS;
-pub use tutorial::run_tutorial;
+pub use tutorial::run_tutorial_on_new_cluster;
 
 const SAMPLES: &str = "manifests/samples/";
 /// Name of the `ConfmanCluster`, and of its client Service.
@@ -290,13 +290,7 @@ const SETUP_STEPS: usize = 3;
 /// # Errors
 /// At the first step that fails, after printing diagnostics.
 pub fn run_demo<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<DemoContext<'a>> {
-    let demo = run_in_new_context(console, kubernetes, DEMO_STEPS)?;
-    if let Err(error) = tutorial::load_nginx(&demo) {
-        console.note(&format!(
-            "For the tutorial, install nginx and run the demo again: {error:#}"
-        ));
-    }
-    Ok(demo)
+    run_in_new_context(console, kubernetes, DEMO_STEPS)
 }
 
 /// Runs only the setup steps, for tests that continue on their own with a serving cluster.

@@ -32,7 +32,9 @@ type team struct {
 }
 
 func (c cluster) newTeam(test *testing.T, prefix string, replicas int) *team {
-	t := &team{test, c, prefix + "-" + strings.ToLower(rand.Text()[:5]), time.Now(), replicas, "1", 8080}
+	// `make screenshot-canary` chooses the name of its only team.
+	name := cmp.Or(os.Getenv("CONFMAN_GITOPS_TEAM"), prefix+"-"+strings.ToLower(rand.Text()[:5]))
+	t := &team{test, c, name, time.Now(), replicas, "1", 8080}
 	t.check(t.write(http.MethodPost, "/api/v1/namespaces", fields{"metadata": fields{"name": t.name}}))
 	t.onCleanup(func() { t.check(t.write(http.MethodDelete, "/api/v1/namespaces/"+t.name, nil)) })
 	t.kubectl("create", "rolebinding", "view", "--clusterrole=view", "--group=devs", "--group=leads")

@@ -24,10 +24,11 @@ import (
 // systemMasters may do everything, whatever RBAC says.
 const systemMasters = "system:masters"
 
-// people of the samples, the story and the tests. All but the first two begin with no right at all.
+// people of the samples, the story and the tests. All but the first three begin with no right at all.
 var people = []person{
 	{name: "admin", groups: []string{systemMasters}},
 	{name: "platform"},
+	{name: "kubernetes-admin", groups: []string{"kubeadm:cluster-admins"}},
 	{name: "ada"}, {name: "bob"}, {name: "cleo"}, {name: "dan"}, {name: "mallory"},
 }
 

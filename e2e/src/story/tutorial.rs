@@ -1,79 +1,78 @@
-//! Runs the `sh` blocks of `docs/tutorial.md` in order. Each line of a `text` block must be in the output of the block
-//! before it.
+//! Follows the README and the tutorial on a Kubernetes of their own, as an engineer who has only kind's admin login.
+//!
+//! The tutorial repeats the README's commands, which `page` checks, so one run tests both. No command is rewritten: the
+//! images are loaded under the names that the pages use.
 
-use std::path::Path;
-use std::process::Command;
+mod audit;
+mod page;
+mod review;
+mod setup;
+mod typo;
 
-use anyhow::Context as _;
+use super::{ADMISSION_LOGS, EVENTS, PODS, Step, run_in_new_context};
+use crate::harness::console::Console;
+use crate::harness::kubernetes::{Kubernetes, Origin};
 
-use super::{DemoContext, shell};
-use crate::harness::kubectl::shell_quote;
-use crate::harness::kubernetes::Origin;
-use crate::harness::repository_root;
+const OWNER: &str = "kubernetes-admin";
+/// The application's Kubernetes namespace, and the name of its `ConfigNamespace`.
+const SHOP: &str = "shop";
 
-const LOCAL_IMAGE: &str = "localhost/nginx:demo";
-const PUBLIC_IMAGE: &str = "nginx:stable";
+const DIAGNOSTICS: &[&str] = &[
+    PODS,
+    EVENTS,
+    "kubectl get confmanclusters,confignamespaces,publishrequests -A -o jsonpath={.items[*].status}",
+    "kubectl -n config logs demo-0 --tail=50",
+    ADMISSION_LOGS,
+    // Both replicas, because only the leader works.
+    "kubectl -n confman-system logs deployment/confman-operator --all-pods --tail=15",
+];
 
-/// Gives a local cluster, which pulls no images, the nginx that the tutorial runs.
-pub(super) fn load_nginx(demo: &DemoContext<'_>) -> anyhow::Result<()> {
-    if demo.kubernetes.origin != Origin::Local {
-        return Ok(());
-    }
-    let output = Command::new(repository_root().join("e2e/scripts/tool"))
-        .args(["--path", "nginx"])
-        .output()
-        .context("run e2e/scripts/tool")?;
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    anyhow::ensure!(output.status.success(), "get nginx for the tutorial: {}", stderr.trim());
-    let binary = String::from_utf8_lossy(&output.stdout);
-    demo.kubernetes
-        .load_image(demo.console, LOCAL_IMAGE, Path::new(binary.trim()))
-}
+const STEPS: &[Step] = &[
+    Step {
+        title: "The engineer has the images, the plugin and one login",
+        why: "The pages assume nothing else.",
+        run: setup::prepare,
+        diagnostics: &[PODS],
+    },
+    Step {
+        title: "nginx is protected; a typo reaches one pod, and is undone",
+        why: "The evidence is what the kubelet reports and the pods serve.",
+        run: typo::protect_and_deploy,
+        diagnostics: DIAGNOSTICS,
+    },
+    Step {
+        title: "Review is turned on, and a change is approved",
+        why: "One command does it, and lists the ConfigMaps that still accept deploys.",
+        run: review::enable,
+        diagnostics: DIAGNOSTICS,
+    },
+    Step {
+        title: "The owner can neither publish alone nor turn review off",
+        why: "Neither Helm's old values nor an edit brings the owner back.",
+        run: review::expect_owner_is_bound,
+        diagnostics: DIAGNOSTICS,
+    },
+    Step {
+        title: "The two admins publish with their own logins",
+        why: "Neither needs cluster-admin, with which one could impersonate the other.",
+        run: review::publish_as_admins,
+        diagnostics: DIAGNOSTICS,
+    },
+    Step {
+        title: "The audit log is verified",
+        why: "The plugin and the independent verifier count the same unreviewed requests.",
+        run: audit::verify,
+        diagnostics: DIAGNOSTICS,
+    },
+];
 
-/// Runs the tutorial after the demo, in the shell that `make demo-shell` opens and an empty directory.
+/// Runs the README's and the tutorial's commands on a temporary local Kubernetes, and checks what they promise.
 ///
 /// # Errors
-/// If a command fails, its output differs from the page, or the harmful value costs one of the first pods.
-pub fn run_tutorial(demo: &DemoContext<'_>) -> anyhow::Result<String> {
-    let mut page = std::fs::read_to_string(repository_root().join("docs/tutorial.md")).context("read the tutorial")?;
-    if demo.kubernetes.origin != Origin::Local {
-        page = page.replace(LOCAL_IMAGE, PUBLIC_IMAGE);
-    }
-    let dir = tempfile::tempdir().context("make a directory for the tutorial")?;
-    let rc_file = shell_quote(&shell::rc_file(demo.kubernetes)?.display().to_string());
-    let setup = format!(
-        "source {rc_file}\ncd {}",
-        shell_quote(&dir.path().display().to_string())
-    );
-    let mut printed = String::new();
-    let mut first_pods = Vec::new();
-    for block in page.split("```").skip(1).step_by(2) {
-        if let Some(commands) = block.strip_prefix("sh\n") {
-            let lines = format!("{setup}\n{commands}");
-            printed = demo.kubectl.run_confirming_prompts(demo.console, &lines)?;
-            if first_pods.is_empty() {
-                first_pods = pods(demo)?;
-            }
-        } else if let Some(expected) = block.strip_prefix("text\n") {
-            for line in expected.lines() {
-                anyhow::ensure!(printed.contains(line), "the tutorial does not print {line:?}");
-            }
-        }
-    }
-    let mut untouched = pods(demo)?;
-    untouched.retain(|pod| first_pods.contains(pod));
-    anyhow::ensure!(
-        untouched.len() == 3,
-        "of {first_pods:?}, these were left alone: {untouched:?}"
-    );
-    Ok("the commands of the tutorial work".to_owned())
-}
-
-/// The name of each pod of the tutorial, with its number of restarts.
-fn pods(demo: &DemoContext<'_>) -> anyhow::Result<Vec<String>> {
-    let format = "jsonpath={range .items[*]}{.metadata.name}:{.status.containerStatuses[*].restartCount} {end}";
-    let printed = demo
-        .kubectl
-        .run_silently(&["get", "pods", "-l", "app=cart", "-o", format])?;
-    Ok(printed.split_whitespace().map(str::to_owned).collect())
+/// At the first step that fails, after printing diagnostics.
+pub fn run_tutorial_on_new_cluster(console: &Console) -> anyhow::Result<()> {
+    let name = format!("confman-tutorial-{}", std::process::id());
+    Kubernetes::with_temporary_cluster(console, &name, Origin::Local, |console, kubernetes| {
+        run_in_new_context(console, kubernetes, STEPS).map(drop)
+    })
 }

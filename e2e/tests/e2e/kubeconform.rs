@@ -68,7 +68,7 @@ fn kubeconform_accepts_every_example() -> anyhow::Result<()> {
             manifests.extend(manifests_in_yaml(&file.path, &file.text));
         }
     }
-    for source in ["# the chart", "# manifests/", "# docs/", "# README.md"] {
+    for source in ["# the chart", "# manifests/", "# docs/"] {
         let is_found = manifests.iter().any(|manifest| manifest.starts_with(source));
         assert!(is_found, "no example starts with {source}");
     }

@@ -19,4 +19,5 @@ mod released;
 mod rollouts;
 mod service_accounts;
 mod story;
+mod tutorial;
 mod twins;

@@ -20,7 +20,6 @@ fn demo_scenario_passes_on_real_pods() -> anyhow::Result<()> {
 fn run_demo_and_checks(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {
     let demo = story::run_demo(console, kubernetes)?;
     console.note(&story::run_quick_start(&demo)?);
-    console.note(&story::run_tutorial(&demo)?);
     console.note(&story::loosen_governance(&demo)?);
     console.note(&story::reconfigure_during_reads(&demo)?);
     let durations = story::measure_approval_to_read(&demo, LATENCY_SAMPLES)?;

@@ -32,7 +32,6 @@ mod reviews;
 mod rollouts;
 mod screens;
 mod terminal;
-mod tutorial;
 mod ui;
 mod undo;
 mod validate;
