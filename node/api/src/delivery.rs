@@ -5,6 +5,7 @@ use confman_core::principal::Principal;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::names::request_name;
 use crate::request_object::ObjectView;
 
 /// Where a change is. With several rollouts, a failed one counts first, then one that is in a stage.
@@ -116,6 +117,9 @@ pub struct ActionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub request: Option<RequestId>,
+    /// Name of the request's `PublishRequest` object, if it has one.
+    #[serde(rename = "requestName", default, skip_serializing_if = "Option::is_none")]
+    pub request_name: Option<String>,
     /// Who else must agree before it takes effect.
     pub needs: ActionNeeds,
     /// With `needs: approvals`: at least how many.
@@ -124,11 +128,18 @@ pub struct ActionView {
     /// For `revert`: true if it must be submitted as urgent, to pass a freeze or the changes that it would wait for.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub urgent: bool,
-    /// The request's Kubernetes object, if `command` names that instead of its ID.
+    /// The request's Kubernetes object, if `command` names it together with its Kubernetes namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub object: Option<ObjectView>,
     /// The plugin's command for it.
     pub command: String,
+}
+
+impl ActionView {
+    /// What people call its request.
+    pub fn name(&self) -> Option<&str> {
+        Some(request_name(self.request.as_ref()?, self.request_name.as_deref()))
+    }
 }
 
 /// What can be done with a request or a rollout.
@@ -198,6 +209,10 @@ pub struct UnreachedView {
 pub struct NowView {
     /// The items, worst first.
     pub items: Vec<NowItem>,
+    /// The requests, deploys and writes that the operator has undone in the last hour, newest first. They need no action,
+    /// and `since` is the time of the undo. Only the latest 2,000 audit events are searched.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub undone: Vec<NowItem>,
     /// How far the log's time is ahead of this node's clock, if by more than a minute. Soaks and temporary values end late.
     #[serde(rename = "logTimeAheadSeconds", default, skip_serializing_if = "Option::is_none")]
     pub log_time_ahead_seconds: Option<u64>,
@@ -218,6 +233,9 @@ pub struct NowItem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub request: Option<RequestId>,
+    /// Name of the request's `PublishRequest` object, if it has one.
+    #[serde(rename = "requestName", default, skip_serializing_if = "Option::is_none")]
+    pub request_name: Option<String>,
     /// The requester.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "user:ada")]
@@ -238,6 +256,13 @@ pub struct NowItem {
     /// The caller's next action, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub action: Option<ActionView>,
+}
+
+impl NowItem {
+    /// What people call its request.
+    pub fn name(&self) -> Option<&str> {
+        Some(request_name(self.request.as_ref()?, self.request_name.as_deref()))
+    }
 }
 
 /// The kinds of [`NowItem`], worst first. `promotion` and `review` wait for the caller.

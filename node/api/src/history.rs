@@ -74,14 +74,17 @@ pub struct VersionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub request_id: Option<RequestId>,
+    /// Name of the request's `PublishRequest` object, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request_name: Option<String>,
     /// Position of the Raft log entry that wrote the version.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
 }
 
 impl VersionView {
-    /// Builds the view of `version`, leaving `live`, `pinned`, `failure`, `author` and `reason` for the caller to set.
-    /// The value is included if `values` is true and the version is not sensitive.
+    /// Builds the view of `version`, leaving `live`, `pinned`, `failure`, `author`, `reason` and `request_name` for the
+    /// caller to set. The value is included if `values` is true and the version is not sensitive.
     pub fn from_version(version: Version, values: bool) -> Self {
         let hidden = is_value_hidden(&version);
         let value = version.value.as_ref().filter(|_| values && !hidden);
@@ -103,6 +106,7 @@ impl VersionView {
             published_by: version.published_by,
             approvers: version.approvers,
             request_id: version.request_id,
+            request_name: None,
             position: version.position,
         }
     }

@@ -55,6 +55,7 @@ pub mod limits;
 pub mod listen;
 pub mod listing;
 pub mod merge;
+pub mod names;
 pub mod namespaces;
 pub mod openapi;
 pub mod parse;

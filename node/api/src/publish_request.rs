@@ -27,6 +27,7 @@ use crate::delivery::{ActionView, DeliveryView, UnreachedView};
 use crate::diff::{DiffView, SettingsDiffView, present};
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::erasure::RequestErasureView;
+use crate::names::{object_name, request_name};
 pub use crate::request_object::ObjectView;
 use crate::temporary::TemporaryView;
 use crate::terms::with_terms;
@@ -419,6 +420,9 @@ pub struct PublishRequestItem {
     /// ID of the request.
     #[schema(value_type = String)]
     pub id: RequestId,
+    /// Name of the request's `PublishRequest` object, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// ID of the next revision: the request that amends or resubmits this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
@@ -522,6 +526,7 @@ impl PublishRequestItem {
     pub fn from_request(request: &PublishRequest) -> Self {
         Self {
             id: request.id.clone(),
+            name: object_name(request),
             revised_by: request.revised_by.clone(),
             namespace: request.namespace.clone(),
             key: request.key().cloned(),
@@ -732,6 +737,11 @@ fn for_released_clients(mut change: GovernanceChange) -> Option<GovernanceChange
 }
 
 impl PublishRequestView {
+    /// What people call the request.
+    pub fn name(&self) -> &str {
+        request_name(&self.id, self.object.as_ref().map(|object| object.name.as_str()))
+    }
+
     /// Says what a request needs if it has all its approvals and is still in review, which only a person's approval ends.
     pub fn missing_last_approval(&self) -> Option<&'static str> {
         let review = self.review.as_ref().filter(|review| review.outdated.is_none())?;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::diff::DiffView;
+use crate::names::object_name;
 use crate::publish_request::StepView;
 
 /// The revisions of a request, and what it changes compared with an earlier one.
@@ -24,6 +25,9 @@ pub struct RevisionView {
     /// ID of the request.
     #[schema(value_type = String)]
     pub id: RequestId,
+    /// Name of the request's `PublishRequest` object, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// State of the request.
     #[schema(value_type = String, example = "Withdrawn")]
     pub state: RequestState,
@@ -35,6 +39,7 @@ impl From<&PublishRequest> for RevisionView {
     fn from(request: &PublishRequest) -> Self {
         Self {
             id: request.id.clone(),
+            name: object_name(request),
             state: request.state,
             steps: request.steps.iter().cloned().map(StepView::from_step).collect(),
         }

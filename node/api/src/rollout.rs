@@ -19,6 +19,7 @@ pub use self::observation::{
     RolloutObservation,
 };
 use crate::delivery::{ActionView, CarrierView};
+use crate::names::request_name;
 
 /// The header that says which values a response has: `live`, `canary` or `held`. Send it as `live` to get the published
 /// values, as people do.
@@ -120,6 +121,13 @@ pub struct RolloutChangeView {
 }
 
 impl RolloutChangeView {
+    /// What people call this change: its request's name, or `write-INDEX`.
+    pub fn name(&self) -> String {
+        self.id().map_or_else(String::new, |id| {
+            request_name(&id, self.request_name.as_deref()).to_owned()
+        })
+    }
+
     /// What names this change in a decision: its request's ID, or `write-INDEX`.
     pub fn id(&self) -> Option<RequestId> {
         self.request_id

@@ -34,6 +34,7 @@ use super::extract::reservation::BodyReservation;
 use super::middleware::observe::RequestObserver;
 use super::middleware::{access_log, login};
 use super::released_clients::Release;
+use super::request_names::{name_all, name_readable};
 use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, deploys, drafts, effective,
@@ -187,7 +188,21 @@ async fn handle(
     if !result.as_ref().is_ok_and(access_log::is_plain) {
         access_log::note_caller(&ctx.caller);
     }
-    result
+    result.map_err(|problem| with_request_names(app, &ctx.caller, problem))
+}
+
+/// What was not found stays as the caller wrote it, and an overloaded or failing node reads nothing more.
+fn with_request_names(app: &App, caller: &Caller, mut problem: Problem) -> Problem {
+    if matches!(problem.status, 404 | 429 | 500..) {
+        return problem;
+    }
+    let state = app.reader.state();
+    problem.detail = match caller {
+        Caller::Known(caller, _) => state.read(|view| name_readable(view, caller, &problem.detail)),
+        Caller::Courier => state.read(|view| name_all(view, &problem.detail)),
+        Caller::Anyone | Caller::Anonymous(_) => return problem,
+    };
+    problem
 }
 
 async fn handle_admitted(

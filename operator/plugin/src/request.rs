@@ -8,6 +8,7 @@ pub(crate) mod details;
 pub(crate) mod difference;
 pub(crate) mod erasure;
 pub(crate) mod inbox;
+pub(crate) mod named;
 pub(crate) mod outcome;
 pub(crate) mod purge;
 pub(crate) mod select;
@@ -108,8 +109,14 @@ pub(crate) fn status_digest(object: &PublishRequest) -> String {
     status.and_then(|status| status.digest.clone()).unwrap_or_default()
 }
 
+/// What stands in place of the approvals of a change that needs none.
+pub(crate) const UNREVIEWED: &str = "unreviewed";
+
 /// Formats the counted and required approvals, such as `1 of 2`.
 pub(crate) fn format_approvals(status: &PublishRequestStatus) -> String {
+    if status.required_approvals == Some(0) {
+        return UNREVIEWED.to_owned();
+    }
     let counted = status.counted_approvals.unwrap_or_default();
     format!("{counted} of {}", status.required_approvals.unwrap_or_default())
 }
@@ -311,6 +318,9 @@ pub(crate) fn approvers_clause(eligible: impl IntoIterator<Item = impl ToString>
 
 /// Describes what an open request waits for, such as `NAME: 0 of 1 approvals; user:bob can approve`.
 pub(crate) fn pending_message(name: &str, status: &PublishRequestStatus) -> String {
+    if status.required_approvals == Some(0) {
+        return format!("{name}: {UNREVIEWED}, so it needs no approval");
+    }
     let approvers = approvers_clause(&status.eligible_approvers, status.needs_admin);
     ApprovalDetails::from_status(status).append_to(format!("{name}: {} approvals{approvers}", format_approvals(status)))
 }

@@ -18,6 +18,8 @@ use crate::text::{comma_separated, excerpt, shown_keys};
 pub(crate) struct Standby {
     pub(crate) name: StandbyName,
     pub(crate) id: RequestId,
+    #[serde(skip)]
+    pub(crate) object_name: Option<String>,
     pub(crate) namespace: NamespacePath,
     pub(crate) keys: Vec<ConfigKey>,
     longest_activation: Period,
@@ -43,6 +45,7 @@ impl Standby {
                 .as_ref()
                 .map(|_| item.id.clone())
                 .or(temporary.activation),
+            object_name: item.name,
             id: temporary.activates.unwrap_or(item.id),
             namespace: item.namespace,
             keys: item.key.map_or(item.changed_keys, |key| vec![key]),

@@ -14,6 +14,7 @@ mod undo;
 use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{PublishRequestView, RequestState, StepKind};
+use confman_api::names::actor_name;
 use confman_api::principal::Principal;
 use confman_api::projection::Publication;
 use confman_crds::{
@@ -88,7 +89,7 @@ pub(super) async fn add_to_request_status(
         (Some(_), _) if has_expired && is_undo_reported => stored_report,
         (Some(undone), _) => {
             let why = undone.comment.as_ref().map(|why| format!(": {why}"));
-            let mut message = format!("undone by {}{}", undone.by, why.unwrap_or_default());
+            let mut message = format!("undone by {}{}", actor_name(&undone.by), why.unwrap_or_default());
             if expired_in_queue {
                 message = format!("{message}; {EXPIRED_IN_QUEUE_MESSAGE}");
             }
@@ -114,7 +115,7 @@ pub(super) async fn add_to_request_status(
     let revision = publish_index(request);
     let report = if let Some(undone) = &request.undone {
         let indexes = (revision, saturating_i64(undone.position.index));
-        let started = || DeliveryReport::new(DeliveryReason::Undone, format!("undone by {}", undone.by));
+        let started = || DeliveryReport::new(DeliveryReason::Undone, format!("undone by {}", actor_name(&undone.by)));
         let report = report.or_else(|| (!descendants.is_empty()).then(started));
         // Once this undo is reported as complete, pods that return to earlier values do so because of another change.
         let awaited = if is_undo_reported { &[][..] } else { &descendants[..] };

@@ -76,7 +76,7 @@ async fn unmet_rules_and_unavailable_forge_are_shown() {
         (format!("review {id} {direct}"), [unavailable, &field]),
         (format!("explain {name}"), [unavailable, &still_needs]),
         ("status".to_owned(), ["1 rule unmet", "ForgeUnavailable"]),
-        (format!("review --all {direct}"), ["1 rule unmet", &id]),
+        (format!("review --all {direct}"), ["1 rule unmet", &name]),
     ] {
         assert_shows(&run(&format!("kubectl confman {line}")), 0, &parts);
     }

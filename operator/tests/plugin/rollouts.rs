@@ -34,7 +34,7 @@ async fn publishers_abort_retry_and_promote_rollout() {
     let direct = format!("rollout status /teams/payments --no-kubernetes --api-key {OPS_API_KEY}");
     assert_shows(&run(&direct), 0, &["RollingOut", "key:canary", "colour"]);
     let by_object = format!("review namespace/payments --no-kubernetes --api-key {OPS_API_KEY}");
-    assert_shows(&run(&by_object), 2, &["lists the IDs"]);
+    assert_shows(&run(&by_object), 2, &["lists the open requests"]);
 
     let import =
         r"printf 'colour: red\npool: 2\n' | kubectl confman import payments --from-file - --format yaml --dry-run";
@@ -84,4 +84,58 @@ async fn publishers_abort_retry_and_promote_rollout() {
     );
     assert_shows(&run("rollout promote payments --context bob"), 0, &["takes two people"]);
     assert_shows(&run("rollout promote payments --context cleo"), 0, &["Baking"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn printed_names_and_commands_work_even_without_the_object() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
+    let wait_status = async |part: &str| {
+        eventually(part, async || {
+            let (screen, _) = run("rollout status payments");
+            ensure(screen.contains(part), screen)
+        })
+        .await;
+    };
+    let patch = json!({"spec": {"rollout": {"stages": [{"name": "canary", "readers": ["key:canary"], "soak": "1h"}]}}});
+    let patch = format!("kubectl --context platform patch confignamespace/payments --type merge --patch '{patch}'");
+    assert_shows(&terminal.capture(&patch), 0, &[]);
+    wait_status("idle").await;
+    let publish = |key: &str| {
+        let (screen, _) = run(&format!("submit payments/{key} 1 -o json 2>/dev/null"));
+        let object: serde_json::Value = serde_json::from_str(&screen).expect("JSON");
+        let approved = terminal.capture_confirmed("kubectl confman approve --context bob");
+        assert_shows(&approved, 0, &["published"]);
+        ["name", "uid"].map(|member| object["metadata"][member].as_str().expect(member).to_owned())
+    };
+    let [running, id] = publish("colour");
+    wait_status("stage canary").await;
+    let [queued, _] = publish("size");
+    let pruned = terminal.capture(&format!("kubectl --context platform delete publishrequest {running}"));
+    assert_shows(&pruned, 0, &[]);
+
+    for line in [
+        "rollout status payments --context bob".to_owned(),
+        "activity payments".to_owned(),
+        "history payments/colour -o wide".to_owned(),
+        format!("review {running}"),
+        format!("review {id}"),
+        format!("explain {running}"),
+        format!("review {running} --no-kubernetes --api-key {OPS_API_KEY}"),
+    ] {
+        let output = run(&line);
+        assert_shows(&output, 0, &[&running]);
+        assert!(!output.0.contains(&id), "{line}: {}", output.0);
+    }
+    for (caption, outcome) in [
+        (format!("To move {running} on"), "takes two people".to_owned()),
+        (format!("To take {queued} from"), format!("Aborted {queued} in")),
+        (format!("To take {running} from"), format!("Aborted {running} in")),
+        (format!("To roll {running} out"), format!("Retried {running} in")),
+    ] {
+        let (screen, _) = run("rollout status payments --context bob");
+        let command = screen.lines().skip_while(|line| !line.starts_with(&caption)).nth(1);
+        assert_shows(&terminal.capture(command.expect(&screen).trim()), 0, &[&outcome]);
+    }
 }

@@ -70,7 +70,7 @@ async fn one_user_undoes_change_within_undo_window() {
     let id = requests.must_get(&third).await.metadata.uid.expect("a UID");
     let unnamed = run(&format!("kubectl confman undo --no-kubernetes --api-key {OPS_API_KEY}"));
     // It lists the candidates, or shows the only one and cannot prompt.
-    assert_shows(&unnamed, 2, &[id.as_str()]);
+    assert_shows(&unnamed, 2, &[third.as_str()]);
     let direct = confirm(&format!("undo {id} --no-kubernetes --api-key {OPS_API_KEY}"));
     assert_shows(&direct, 0, &["-3\r\n+1", "undone by key:ops"]);
     assert!(requests.wait_reason(&third, "Undone").await.contains("key:ops"));

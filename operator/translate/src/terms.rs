@@ -4,6 +4,7 @@
 use std::fmt::Display;
 
 use confman_api::ids::{Period, StandbyName, Timestamp};
+use confman_api::names::actor_name;
 use confman_api::namespace::Workflow;
 use confman_api::publish_request::Terms;
 use confman_crds::{ConfigNamespace, PublishMode, PublishRequest, PublishRequestSpec, PublishRequestStatus};
@@ -162,7 +163,7 @@ pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(
 
 pub fn describe_undo(by: &impl Display, at: &impl Display, comment: Option<&str>) -> String {
     let why = comment.map(|comment| format!(": {comment}"));
-    format!("undone by {by} at {at}{}", why.unwrap_or_default())
+    format!("undone by {} at {at}{}", actor_name(by), why.unwrap_or_default())
 }
 
 /// Describes the terms, such as `undo window 1h`; `None` if none is set.

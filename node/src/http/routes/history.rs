@@ -5,6 +5,7 @@ use axum::body::Body;
 use confman_api::diff::DiffView;
 use confman_api::history::{FailureView, VersionDiffView, VersionView};
 use confman_api::listing::Page;
+use confman_api::names::object_name;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
@@ -103,6 +104,7 @@ fn read_versions(
             live: entry.live == Some(version.number),
             pinned: entry.meta.pins.contains(&version.number),
             author: Some(author),
+            request_name: request.as_ref().and_then(object_name),
             reason,
             ..VersionView::from_version(gate.mask(version), with_values)
         });

@@ -1,12 +1,14 @@
 //! Lists what is going on in the namespaces that the caller may read, each item with its next action.
 
 mod standby;
+mod undone;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use axum::body::Body;
 use confman_api::delivery::{ActionKind, ActionNeeds, NowItem, NowKind, NowView};
+use confman_api::names::object_name;
 use confman_api::problem::Problem;
 use confman_api::rollout::{FailedDeploy, FailedDeploysBody};
 use confman_core::access::Action;
@@ -28,6 +30,7 @@ use crate::auth::access::{Namespaces, is_allowed, lineage};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
+use crate::http::request_names::name_readable;
 use crate::http::response::reply;
 use crate::time::{log_seconds_ahead, now};
 
@@ -75,6 +78,10 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDepl
     collector.add_standby_problems()?;
     collector.add_reviews()?;
     collector.add_freezes();
+    collector.add_automatic_undos()?;
+    for item in &mut collector.found.items {
+        item.message = name_readable(view, &finder.caller, &item.message);
+    }
     collector
         .found
         .items
@@ -384,6 +391,7 @@ fn temporary_item(request: &PublishRequest) -> NowItem {
 fn request_item(kind: NowKind, request: &PublishRequest) -> NowItem {
     NowItem {
         request: Some(request.id.clone()),
+        request_name: object_name(request),
         who: Some(request.requested_by.clone()),
         keys: request
             .effective_changes()
@@ -400,6 +408,7 @@ fn new_item(kind: NowKind, namespace: &NamespacePath) -> NowItem {
         kind,
         namespace: namespace.clone(),
         request: None,
+        request_name: None,
         who: None,
         keys: Vec::new(),
         message: String::new(),

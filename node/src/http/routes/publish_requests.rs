@@ -23,7 +23,7 @@ mod unreached;
 use axum::body::Body;
 use confman_api::approval_status::PullRequestsView;
 use confman_api::problem::{Problem, ProblemType};
-use confman_api::publish_request::PublishRequestView;
+use confman_api::publish_request::{PublishRequestView, ReviewView};
 use confman_api::reading::Consistency;
 use confman_api::{limits, target};
 use confman_core::access::Action;
@@ -34,6 +34,7 @@ use confman_core::namespace::{effective_workflow, iter_lineage};
 use confman_core::publish_request::{GovernanceChange, PublishRequest, RequestState};
 use confman_core::reviewers::{assess_approval, current_evidence};
 use confman_core::state::StateView as _;
+use confman_core::warning::Warning;
 use confman_store::SnapshotView;
 use http::Response;
 
@@ -46,6 +47,7 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext, not_found, storage_problem};
 use crate::http::released_clients::shows_delivery;
+use crate::http::request_names::{name_all, name_readable};
 use crate::http::response::reply;
 use crate::raft::read::ReadPoint;
 use crate::validate::MaskedRequest;
@@ -122,7 +124,13 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         (request, None)
     } else {
         app.read_blocking(move |view| {
-            let refusals = denials::compute_for_caller(view, position, &request, &caller, is_kubernetes_login)?;
+            let mut refusals = denials::compute_for_caller(view, position, &request, &caller, is_kubernetes_login)?;
+            for refusal in [&mut refusals.approve, &mut refusals.publish, &mut refusals.undo]
+                .into_iter()
+                .flatten()
+            {
+                refusal.message = name_readable(view, &caller, &refusal.message);
+            }
             Ok((request, Some(refusals)))
         })
         .await?
@@ -157,6 +165,10 @@ async fn with_delivery(
         if let Some(found) = &mut shown.delivery {
             found.carriers = carriers::find(view, &finder, &request)?;
             found.steps = delivery::steps::find(view, &finder.caller, &request)?;
+            let carried = found.carriers.iter_mut().map(|carrier| &mut carrier.message);
+            for message in carried.chain([&mut found.message]) {
+                *message = name_readable(view, &finder.caller, message);
+            }
         }
         shown.unreached = unreached::find(gate, &finder.caller, &request)?;
         shown.actions = finder.for_request(view, &request)?;
@@ -223,6 +235,7 @@ pub(super) async fn view_with_review(
                 let indirect = impact::indirect_changes(gate, &request, effect, &may_read)?;
                 review.effective.extend(indirect);
             }
+            name_requests(view, caller.as_ref(), &mut review, &mut warnings);
             Ok((review, warnings, request))
         })
         .await?;
@@ -263,6 +276,23 @@ pub(super) async fn view_with_review(
         warnings,
         ..view
     })
+}
+
+/// Names the other requests that a review mentions. Without a `caller`, it is for the operator.
+fn name_requests(
+    view: &SnapshotView<'_>,
+    caller: Option<&AuthenticatedCaller>,
+    review: &mut ReviewView,
+    warnings: &mut [Warning],
+) {
+    let unsettled = review.unsettled.iter_mut().map(|change| &mut change.message);
+    let warned = warnings.iter_mut().map(|warning| &mut warning.message);
+    for message in unsettled.chain(warned).chain(&mut review.outdated) {
+        *message = match caller {
+            Some(caller) => name_readable(view, caller, message),
+            None => name_all(view, message),
+        };
+    }
 }
 
 fn uses_pull_requests(app: &App, path: &NamespacePath) -> bool {

@@ -165,6 +165,14 @@ async fn operator_lists_projected_publications_and_undoes_one() {
     assert_eq!(flags, [[true, true, false, true], [false, false, true, false]]);
     let event = &ada.get("/audit?action=config.rolled-back").await.json()["items"][0];
     assert_eq!(event["comment"], "pod canary-0 is in CrashLoopBackOff");
+    let undone = &ada.get("/now").await.json()["undone"];
+    assert_eq!(undone.as_array().map(Vec::len), Some(1), "{undone}");
+    assert_eq!(undone[0]["request"], added["id"]);
+    assert_eq!(undone[0]["keys"], json!(["rate"]));
+    assert_eq!(
+        undone[0]["message"],
+        "undone by the operator: pod canary-0 is in CrashLoopBackOff"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

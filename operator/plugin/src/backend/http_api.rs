@@ -5,6 +5,7 @@ use std::time::Duration;
 use confman_api::client::RequestFilter;
 use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
+use confman_api::names::{is_uid, request_name};
 use confman_api::namespace::Channel;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
@@ -19,21 +20,42 @@ use crate::output::suggestion::{KUBECTL_CONFMAN, how_to_find_request};
 use crate::output::warnings;
 use crate::request::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
 use crate::request::view::{amend_advice, outdated_reason, status_message};
-use crate::request::{carriers, inbox, print_effective_changes, select, waiting};
+use crate::request::{carriers, inbox, named, print_effective_changes, select, waiting};
 use crate::text::{comma_separated, sanitize};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Reads a request by its ID, or by the name of its object.
 pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<PublishRequestView, Failure> {
-    let id = RequestId::parse(name).map_err(|_| {
-        FailureKind::Usage.with_message(format!(
-            "{name} is not the ID of a request.\n{}",
+    let id = RequestId::parse(name).ok();
+    let may_name_object = name.starts_with(|letter: char| letter.is_ascii_alphanumeric())
+        && name
+            .chars()
+            .all(|letter| matches!(letter, 'a'..='z' | '0'..='9' | '-' | '.'));
+    if id.is_none() && !may_name_object {
+        return Err(FailureKind::Usage.with_message(format!(
+            "{name} is not the name or ID of a request.\n{}",
             how_to_find_request(name)
-        ))
-    })?;
-    let found = nodes.client.get_publish_request(&id).await;
-    let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
-    found.ok_or_else(|| {
+        )));
+    }
+    let to_failure = |error| nodes.to_failure(&format!("read request {name}"), &error);
+    if let Some(id) = id
+        && let Some(request) = nodes.client.get_publish_request(&id).await.map_err(to_failure)?
+    {
+        return Ok(request);
+    }
+    let mut found = Vec::new();
+    if may_name_object && !is_uid(name) {
+        let requests = Box::pin(named::search(nodes, name)).await.map_err(to_failure)?;
+        found.extend(requests.into_values());
+    }
+    if found.len() > 1 {
+        return Err(FailureKind::Usage.with_message(format!(
+            "more than one request is called {name}; give an ID: {}",
+            comma_separated(found.iter().map(|it| format!("{} in {}", it.id, it.namespace)))
+        )));
+    }
+    found.pop().ok_or_else(|| {
         FailureKind::NotFound.with_message(format!(
             "there is no request {name}, or you hold no role there.\n{}",
             how_to_find_request(name)
@@ -146,7 +168,7 @@ pub(crate) async fn send_decision(
     decision: Decision,
     comment: Option<&str>,
 ) -> Result<PublishRequestView, Failure> {
-    let (client, id) = (&nodes.client, &request.id);
+    let (client, id, name) = (&nodes.client, &request.id, request.name());
     let decided = match decision {
         Decision::Approve => client.approve(id, request.digest, comment).await,
         Decision::Publish => client.publish(id, request.digest, comment).await,
@@ -161,11 +183,11 @@ pub(crate) async fn send_decision(
     {
         let why = outdated_reason(request).unwrap_or("a key changed meanwhile");
         return Err(FailureKind::Rejected.with_message(format!(
-            "{id} is superseded, nothing was published: {why}.\n{}",
-            amend_advice(id)
+            "{name} is superseded, nothing was published: {why}.\n{}",
+            amend_advice(name)
         )));
     }
-    let mut decided = decided.map_err(|error| nodes.to_failure(&format!("{} {id}", decision.verb()), &error))?;
+    let mut decided = decided.map_err(|error| nodes.to_failure(&format!("{} {name}", decision.verb()), &error))?;
     if !decided.state.is_final() {
         // Only the response to a GET says what the request still waits for.
         decided = get_request(nodes, id.as_str()).await.unwrap_or(decided);
@@ -222,7 +244,7 @@ pub(crate) async fn find_request(
         [] => Err(FailureKind::NotFound.with_message(format!("no request {description}.\n{advice}"))),
         several => Err(FailureKind::Usage.with_message(format!(
             "more than one request {description}: name one of {}",
-            comma_separated(several.iter().map(|item| &item.id))
+            comma_separated(several.iter().map(|item| request_name(&item.id, item.name.as_deref())))
         ))),
     }
 }

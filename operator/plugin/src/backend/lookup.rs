@@ -1,16 +1,18 @@
-//! Finds the request that a command names, with either backend. A request's *name* is that of its object, or in direct
-//! mode its ID.
+//! Finds the request that a command names, with either backend. A request's *name* is that of its object, or without one
+//! its ID. The ID always works too.
 
 use confman_api::ids::RequestId;
+use confman_api::names::is_uid;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use tokio::time::timeout;
 
-use super::{Backend, Target, http_api, is_http_id, kubernetes};
-use crate::client::connection::{Connection, Options, is_uid};
+use super::{Backend, PROBE_TIMEOUT, Target, http_api, is_http_id, kubernetes};
+use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::{Governed, GovernedRef, nothing_pending_error};
-use crate::request::select;
+use crate::request::{named, select};
 
 /// A request, and where it was read. The forms stay apart because an object can be read without access to the nodes, and
 /// exists before they accept it.
@@ -40,20 +42,22 @@ impl Backend {
     }
 
     /// Asks the nodes for a request that Kubernetes does not have under this name, such as an erasure or one whose object
-    /// was deleted. `None` if `name` is not an ID, is the name of an object, or is unknown to the nodes. Also `None` in
+    /// was deleted. `None` if `name` is the name of an object, or is unknown to the nodes. Also `None` in
     /// direct mode, where [`Self::find_request`] finds every request.
     pub(crate) async fn find_outside_kubernetes(
         &self,
         name: &str,
     ) -> Result<Option<(NodeConnection, PublishRequestView)>, Failure> {
-        let id = RequestId::parse(name).ok().filter(|_| is_uid(name) || is_http_id(name));
-        let (Some(connection), Some(id)) = (self.kubernetes(), id) else {
+        let Some(connection) = self.kubernetes().filter(|_| !name.contains('/')) else {
             return Ok(None);
         };
         // An admin needs no access to these objects.
         if matches!(connection.find::<PublishRequest>(name).await, Ok(Some(_))) {
             return Ok(None);
         }
+        let Some(id) = RequestId::parse(name).ok().filter(|_| is_uid(name) || is_http_id(name)) else {
+            return Box::pin(find_pruned(connection, name)).await;
+        };
         let nodes = self.nodes(None).await?;
         let found = nodes.client.get_publish_request(&id).await;
         let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
@@ -68,16 +72,46 @@ impl Backend {
         Ok(GovernedRef::parse(name)?.map(|governed| (connection, governed)))
     }
 
-    /// Connects to the nodes of the request called `name`, and returns its ID there, without asking them for it.
+    /// Connects to the nodes of the request called `name`, and returns its ID there.
     pub(crate) async fn nodes_of_request(&self, name: &str) -> Result<(NodeConnection, String), Failure> {
         match self {
             Self::Kubernetes(connection) => {
                 let object = connection.get_request(name).await?;
                 Box::pin(kubernetes::nodes_of_object(connection, &object)).await
             }
-            Self::Direct(nodes) => Ok((nodes.as_ref().clone(), name.to_owned())),
+            Self::Direct(nodes) if is_uid(name) || is_http_id(name) => Ok((nodes.as_ref().clone(), name.to_owned())),
+            Self::Direct(nodes) => {
+                let request = Box::pin(http_api::get_request(nodes, name)).await?;
+                Ok((nodes.as_ref().clone(), request.id.to_string()))
+            }
         }
     }
+}
+
+/// Finds the request whose object was called `name`. One of another Kubernetes namespace is only pointed out, since the
+/// same change has the same name in every environment.
+async fn find_pruned(
+    connection: &Connection,
+    name: &str,
+) -> Result<Option<(NodeConnection, PublishRequestView)>, Failure> {
+    let search = Box::pin(async {
+        let nodes = Box::pin(NodeConnection::connect(connection, None)).await.ok()?;
+        let found = Box::pin(named::search(&nodes, name)).await.ok()?;
+        Some((nodes, found))
+    });
+    // Without the nodes, the caller reports that the object is missing.
+    let Ok(Some((nodes, mut found))) = timeout(PROBE_TIMEOUT, search).await else {
+        return Ok(None);
+    };
+    if found.is_empty() || found.contains_key(&connection.namespace) {
+        return Ok(found.remove(&connection.namespace).map(|request| (nodes, request)));
+    }
+    let others: Vec<_> = found.into_keys().collect();
+    Err(FailureKind::NotFound.with_message(format!(
+        "there is no publish request {name} in namespace {}.\nAnother namespace has one of that name: use -n {}",
+        connection.namespace,
+        others.join(" or -n ")
+    )))
 }
 
 /// Connects to the nodes that have a request or governance change, given by name or ID, and returns its ID there.

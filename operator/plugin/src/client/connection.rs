@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use clap::builder::FalseyValueParser;
 use confman_api::causes::with_causes;
+use confman_api::names::is_uid;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use k8s_openapi::NamespaceResourceScope;
 use kube::api::{DeleteParams, ListParams, Preconditions};
@@ -131,10 +132,6 @@ pub(crate) struct Connection {
     pub(crate) config: Config,
     pub(crate) namespace: String,
     pub(crate) options: Options,
-}
-
-pub(crate) fn is_uid(name: &str) -> bool {
-    name.split('-').map(str::len).eq([8, 4, 4, 4, 12])
 }
 
 impl Connection {

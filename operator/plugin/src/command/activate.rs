@@ -194,7 +194,9 @@ fn select<'a>(
     within: Option<&NamespacePath>,
     is_end: bool,
 ) -> Result<&'a Standby, Failure> {
-    let is_named = |it: &&Standby| it.name.as_str() == wanted || it.id.as_str() == wanted;
+    let is_named = |it: &&Standby| {
+        it.name.as_str() == wanted || it.id.as_str() == wanted || it.object_name.as_deref() == Some(wanted)
+    };
     let mut found: Vec<_> = all.iter().filter(is_named).collect();
     if found.iter().any(|it| Some(&it.namespace) == within) {
         found.retain(|it| Some(&it.namespace) == within);

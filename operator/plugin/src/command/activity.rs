@@ -9,6 +9,7 @@ use confman_api::client::{ActivityFilter, ClientError};
 use confman_api::delivery::DeliveryState;
 use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::listing::{Page, Paging};
+use confman_api::names::{actor_name, request_name};
 use confman_api::text::is_file;
 use confman_api::value::ValueType;
 use confman_api::watch::ChangeKind;
@@ -26,6 +27,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING, format_line};
+use crate::request::UNREVIEWED;
 use crate::text::{comma_separated, excerpt, sanitize, sanitize_diff, shown_path};
 
 /// How much of a value is shown without `-o wide`.
@@ -175,7 +177,7 @@ pub(super) async fn collect_first<T>(
 fn format_entry(item: &ActivityView) -> String {
     let mut heading = vec![
         Cell::styled(item.time.to_string(), DIM),
-        Cell::from(item.author.to_string()),
+        Cell::from(actor_name(&item.author)),
     ];
     heading.extend(describe_request(item).map(Cell::from));
     heading.push(delivery_cell(item));
@@ -212,20 +214,24 @@ fn format_table(items: &[ActivityView]) -> String {
         for (place, change) in describe_places(item, true) {
             table.add_row([
                 Cell::styled(item.time.to_string(), DIM),
-                Cell::from(item.author.to_string()),
+                Cell::from(actor_name(&item.author)),
                 Cell::from(place),
                 Cell::from(change),
                 delivery_cell(item),
                 Cell::optional(describe_request(item)),
                 Cell::optional(describe_reason(item)),
-                Cell::from(comma_separated(&item.approvers)),
+                if item.action == AuditAction::ConfigUnreviewed {
+                    Cell::from(UNREVIEWED)
+                } else {
+                    Cell::from(comma_separated(&item.approvers))
+                },
             ]);
         }
     }
     table.to_string()
 }
 
-/// A request and its undo have the same ID, so each is marked.
+/// A request and its undo have the same name, so each is marked.
 fn describe_request(item: &ActivityView) -> Option<String> {
     let request = item.request.as_ref()?;
     let mark = match (request.undone, item.action == AuditAction::ConfigRolledBack) {
@@ -233,7 +239,7 @@ fn describe_request(item: &ActivityView) -> Option<String> {
         (true, false) => " (undone)",
         (false, _) => "",
     };
-    Some(format!("{}{mark}", request.id))
+    Some(format!("{}{mark}", request_name(&request.id, request.name.as_deref())))
 }
 
 fn describe_reason(item: &ActivityView) -> Option<String> {

@@ -235,7 +235,7 @@ async fn run_on_nodes(
     request: PublishRequestView,
     input: &DecisionInput<'_>,
 ) -> Result<(), Failure> {
-    let (name, decision) = (request.id.to_string(), input.decision);
+    let (name, decision) = (request.name().to_owned(), input.decision);
     if let Some(body) = body_of(&request) {
         return Box::pin(erasure::run(options, nodes, &request, body, input)).await;
     }

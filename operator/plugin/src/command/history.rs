@@ -8,6 +8,7 @@ use confman_api::client::{AuditOrder, AuditQuery, ClientError};
 use confman_api::history::VersionView;
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::listing::Page;
+use confman_api::names::{actor_name, request_name};
 use confman_api::principal::Principal;
 use confman_translate::changes::render_between;
 use serde_json::json;
@@ -23,6 +24,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
 use crate::output::table::{Cell, ERROR, SUCCESS, Table};
 use crate::output::write;
+use crate::request::UNREVIEWED;
 use crate::request::colorize_diff;
 use crate::text::{comma_separated, excerpt};
 
@@ -259,7 +261,11 @@ fn format_table(
             (Some(value), _) => describe_edit(version, versions).unwrap_or_else(|| excerpt(value.get(), 60)),
             (None, _) => "(not shown)".to_owned(),
         };
-        let approvers: Vec<_> = version.approvers.iter().map(Principal::to_string).collect();
+        let approvers = if version.approvers.is_empty() && !is_undo(version, versions) {
+            format!("({UNREVIEWED})")
+        } else {
+            comma_separated(&version.approvers)
+        };
         // A version without a request was written directly, so show its writer.
         let request = version.request_id.as_ref();
         let requester = request.map_or(Some(&version.published_by), |request| requesters.get(request));
@@ -267,8 +273,8 @@ fn format_table(
             number_cell(version, versions),
             value.into(),
             version.published_at.to_string().into(),
-            Cell::optional(version.author.as_ref().or(requester)),
-            approvers.join(", ").into(),
+            Cell::optional(version.author.as_ref().or(requester).map(actor_name)),
+            approvers.into(),
         ];
         row.extend(has_expiry.then(|| Cell::optional(version.expires_at)));
         let reason = version
@@ -277,7 +283,8 @@ fn format_table(
             .map(|it| excerpt(it, if wide { 2048 } else { 60 }));
         row.extend(has_reason.then(|| Cell::optional(reason)));
         if wide {
-            row.extend([Cell::optional(request), Cell::optional(version.digest)]);
+            let name = request.map(|id| request_name(id, version.request_name.as_deref()));
+            row.extend([Cell::optional(name), Cell::optional(version.digest)]);
         }
         row.push(Cell::optional(links_of(version).map(comma_separated)));
         table.add_row(row);

@@ -73,7 +73,10 @@ async fn resubmit_request(options: &Options, name: &str) -> Result<(), Failure> 
     }
     let way_out = if request.state == RequestState::Published {
         let path = shell_quote(request.namespace.as_str());
-        format!("If its rollout has failed: {KUBECTL_CONFMAN} rollout retry {path} --request {id}")
+        format!(
+            "If its rollout has failed: {KUBECTL_CONFMAN} rollout retry {path} --request {}",
+            request.name()
+        )
     } else {
         format!(
             "To submit its next revision: {KUBECTL_CONFMAN} amend {}",

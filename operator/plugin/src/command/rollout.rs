@@ -11,7 +11,7 @@ use confman_api::ids::RequestId;
 use confman_api::rollout::{RolloutAction, RolloutChangeView, RolloutDecisionBody, RolloutView};
 use jiff::Timestamp;
 
-use self::report::Report;
+use self::report::{Report, request_argument};
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
@@ -80,8 +80,8 @@ pub(crate) struct DecisionArgs {
     /// Name of the `ConfigNamespace`, or the path of a namespace.
     #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     name: String,
-    /// Act only on this change: the ID or name of its request, the name of its standby change, or write-INDEX.
-    #[arg(long, value_name = "ID")]
+    /// Act only on this change: the name or ID of its request, the name of its standby change, or write-INDEX.
+    #[arg(long, value_name = "REQUEST")]
     request: Option<String>,
     /// The reason, recorded in the audit log.
     #[arg(short = 'm', long)]
@@ -241,7 +241,7 @@ async fn decide(
             shell_quote(target),
             body.request
                 .as_ref()
-                .map(|id| format!(" --request {id}"))
+                .map(|id| format!(" --request {}", request_argument(seen, id.as_str())))
                 .unwrap_or_default(),
             if body.full { " --full" } else { "" }
         )
@@ -255,17 +255,12 @@ async fn decide(
     Ok(view)
 }
 
-/// Adds to `id` the name of its object or standby change, if it has one.
+/// Names the change `id` and, if it is an activation, its standby change.
 fn describe_change(view: &RolloutView, id: &str) -> String {
     let has_id = |change: &&RolloutChangeView| change.id().is_some_and(|own| own.as_str() == id);
-    match view.changes.iter().find(has_id) {
-        Some(RolloutChangeView {
-            standby: Some(name), ..
-        }) => format!("{name} ({id})"),
-        Some(RolloutChangeView {
-            request_name: Some(name),
-            ..
-        }) => format!("{name} ({id})"),
-        Some(_) | None => id.to_owned(),
+    let name = request_argument(view, id);
+    match view.changes.iter().find(has_id).and_then(|change| change.standby) {
+        Some(standby) => format!("{standby} ({name})"),
+        None => name,
     }
 }

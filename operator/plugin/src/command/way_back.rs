@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use confman_api::delivery::{ActionKind, ActionView};
-use confman_api::ids::RequestId;
 use confman_api::publish_request::PublishRequestView;
 use tokio::time::timeout;
 
 use super::decide::{self, DecisionInput};
-use crate::backend::{self, Target, kubernetes};
+use crate::backend::lookup::connect_to_request;
+use crate::backend::{self, Target, http_api, kubernetes};
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
@@ -45,25 +45,22 @@ fn suggest_activity(failure: Failure) -> Failure {
 /// Returns the request if the nodes say what the person who would undo it can do. Errors are left to the undo itself.
 async fn find_with_actions(options: &Options, name: &str) -> Option<PublishRequestView> {
     let (nodes, id) = connect(options, name).await.ok()?;
-    let id = RequestId::parse(&id).ok()?;
-    let request = nodes.client.get_publish_request(&id).await.ok()??;
+    let request = Box::pin(http_api::get_request(&nodes, &id)).await.ok()?;
     let is_same_caller = nodes.reviews_as_caller() || request.object.is_none();
     // Nodes before 0.5.0 send neither the delivery nor the actions.
     let has_advice = request.delivery.is_some() || !request.actions.is_empty();
     (is_same_caller && has_advice).then_some(request)
 }
 
-/// Returns the nodes that have the request, and its ID there.
+/// Returns the nodes that have the request, and its name or ID there.
 async fn connect(options: &Options, name: &str) -> Result<(NodeConnection, String), Failure> {
     if options.no_kubernetes {
         return Ok((NodeConnection::connect_direct(options)?, name.to_owned()));
     }
     let connection = Connection::open(options)?;
     let Ok(object) = connection.get_request(name).await else {
-        return Ok((
-            Box::pin(NodeConnection::connect(&connection, None)).await?,
-            name.to_owned(),
-        ));
+        let (nodes, id) = Box::pin(connect_to_request(options, name)).await?;
+        return Ok((nodes, id.to_string()));
     };
     Box::pin(kubernetes::nodes_of_object(&connection, &object)).await
 }

@@ -10,7 +10,7 @@ use crate::text::sanitize;
 pub(crate) fn describe(action: &ActionView, has_kubernetes: bool) -> String {
     format!(
         "{} ({}{}):\n  {}\n",
-        purpose(action.action),
+        sanitize(&purpose(action)),
         needs(action),
         conditions(action, has_kubernetes),
         command(action, has_kubernetes)
@@ -35,13 +35,9 @@ fn command(action: &ActionView, has_kubernetes: bool) -> String {
     let Some(object) = named_object(action) else {
         return format!("{KUBECTL_CONFMAN} {}", sanitize(arguments));
     };
-    // Without Kubernetes, a request is known by its ID and not by its object.
-    let arguments = match action.request.as_ref().filter(|_| !has_kubernetes) {
-        Some(id) => arguments.replacen(
-            &format!("{} -n {}", object.name, object.kubernetes_namespace),
-            id.as_str(),
-            1,
-        ),
+    // Without Kubernetes, there is no Kubernetes namespace to choose.
+    let arguments = match action.name().filter(|_| !has_kubernetes) {
+        Some(name) => arguments.replacen(&format!("{} -n {}", object.name, object.kubernetes_namespace), name, 1),
         None => arguments.to_owned(),
     };
     format!("{} {}", prefix_without_namespace(), sanitize(&arguments))
@@ -76,20 +72,21 @@ pub(crate) fn needs(action: &ActionView) -> String {
     }
 }
 
-const fn purpose(kind: ActionKind) -> &'static str {
-    match kind {
-        ActionKind::Approve => "To approve it",
-        ActionKind::Publish => "To publish it",
-        ActionKind::Reject => "To reject it",
-        ActionKind::Withdraw => "To withdraw it",
-        ActionKind::Activate => "To activate it",
-        ActionKind::Deactivate => "To end the activation",
-        ActionKind::Undo => "To restore the earlier values now",
-        ActionKind::Abort => "To take it from the applications, though it stays published",
-        ActionKind::Revert => "To request the earlier values",
-        ActionKind::Promote => "To move on",
-        ActionKind::Retry => "To roll it out again",
-        ActionKind::Unknown => "Also possible",
+fn purpose(action: &ActionView) -> String {
+    let name = action.name().unwrap_or("it");
+    match action.action {
+        ActionKind::Approve => format!("To approve {name}"),
+        ActionKind::Publish => format!("To publish {name}"),
+        ActionKind::Reject => format!("To reject {name}"),
+        ActionKind::Withdraw => format!("To withdraw {name}"),
+        ActionKind::Activate => format!("To activate {name}"),
+        ActionKind::Deactivate => format!("To deactivate {name}"),
+        ActionKind::Undo => format!("To restore the values from before {name} now"),
+        ActionKind::Abort => format!("To take {name} from the applications, though it stays published"),
+        ActionKind::Revert => format!("To request the values from before {name}"),
+        ActionKind::Promote => format!("To move {name} on"),
+        ActionKind::Retry => format!("To roll {name} out again"),
+        ActionKind::Unknown => "Also possible".to_owned(),
     }
 }
 
@@ -110,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn command_names_the_id_without_kubernetes() {
+    fn command_of_older_nodes_names_the_id_without_kubernetes() {
         let action = json!({"action": "undo", "namespace": "/shop", "request": "id-1", "needs": "nobody",
             "command": "kubectl confman undo limit-2000 -n shop"});
         let action: ActionView = serde_json::from_value(action).expect("an action");

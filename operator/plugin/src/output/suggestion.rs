@@ -90,7 +90,7 @@ pub(crate) fn how_to_find_request(text: &str) -> String {
     let is_path = text.contains('/') && !text.starts_with('-');
     let key = if is_path { shell_quote(text) } else { "KEY".to_owned() };
     format!(
-        "`{KUBECTL_CONFMAN} review --all` lists the IDs of open requests. For those that changed a key:\n  \
+        "`{KUBECTL_CONFMAN} review --all` lists the open requests. For those that changed a key:\n  \
          {KUBECTL_CONFMAN} activity {key}"
     )
 }

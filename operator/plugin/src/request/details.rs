@@ -6,6 +6,7 @@ use confman_api::comment::CommentView;
 use confman_api::delivery::DeliveryState;
 use confman_api::ids::RequestId;
 use confman_api::internal::{RequestState, StepKind};
+use confman_api::names::{actor_name, request_name};
 use confman_api::publish_request::{PublishRequestView, StepView};
 use confman_api::readers::{ReaderScope, ReadersView};
 use confman_api::revision::RevisionsView;
@@ -111,9 +112,17 @@ fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
         } else {
             "this one".to_owned()
         };
-        lines.push(format!("{number}. {}, {state}", revision.id));
+        lines.push(format!(
+            "{number}. {}, {state}",
+            request_name(&revision.id, revision.name.as_deref())
+        ));
         for step in revision.steps.iter().filter(|_| is_other) {
-            lines.push(format!("   {:?} by {}, {}", step.kind, step.actor, step.at));
+            lines.push(format!(
+                "   {:?} by {}, {}",
+                step.kind,
+                actor_name(&step.actor),
+                step.at
+            ));
             let comment = step.comment.iter().flat_map(|comment| comment.lines());
             lines.extend(comment.map(|line| format!("   > {line}")));
         }
@@ -126,7 +135,9 @@ fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
         } else {
             ""
         };
-        changes.push(format!("{}{seen}: {terms}{} of the keys", since.id, since.keys.len()));
+        let earlier = view.revisions.iter().find(|revision| revision.id == since.id);
+        let name = request_name(&since.id, earlier.and_then(|revision| revision.name.as_deref()));
+        changes.push(format!("{name}{seen}: {terms}{} of the keys", since.keys.len()));
         let diffs = since.keys.iter();
         changes.extend(diffs.map(|it| format!("@ {}\n{}", it.key.shown(), render_full(&it.diff).trim_end())));
     }
@@ -171,7 +182,12 @@ fn format_decisions(steps: &[StepView]) -> String {
     let mut lines = Vec::new();
     for (index, step) in steps.iter().enumerate() {
         if let Some(comment) = step.comment.as_ref().filter(|_| step.kind != StepKind::Submitted) {
-            lines.push(format!("step {index}: {:?} by {}, {}", step.kind, step.actor, step.at));
+            lines.push(format!(
+                "step {index}: {:?} by {}, {}",
+                step.kind,
+                actor_name(&step.actor),
+                step.at
+            ));
             lines.extend(comment.lines().map(|line| format!("> {line}")));
         }
     }

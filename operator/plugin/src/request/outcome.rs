@@ -138,6 +138,9 @@ pub(crate) fn progress_message(object: &PublishRequest) -> String {
     let name = object.name_any();
     match &object.status {
         Some(status) if let Some(reason) = hold_reason(status) => format!("{name} is {reason}"),
+        Some(status) if status.required_approvals == Some(0) => {
+            format!("{name} is unreviewed, and waits to be published")
+        }
         Some(status) if status.state.is_some() => {
             let approvals = format_approvals(status);
             let summary = format!("{name} is {}, {approvals} approvals", state_name(object));

@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 
 use confman_api::delivery::DeliveryState;
-use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
+use confman_api::names::request_name;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView, Terms};
 use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED, PublishRequest, PublishRequestStatus};
@@ -24,7 +24,8 @@ use crate::request::approvals::ApprovalDetails;
 use crate::request::details::{self, Comments};
 use crate::request::difference::{RequestDiff, format_impact};
 use crate::request::{
-    self, approvers_clause, erasure, format_approvals, format_fields, format_target, request_age, requester, standby,
+    self, UNREVIEWED, approvers_clause, erasure, format_approvals, format_fields, format_target, request_age,
+    requester, standby,
 };
 use crate::text::{comma_separated, excerpt, shown_keys, shown_path};
 
@@ -74,7 +75,11 @@ impl RequestView {
             co_authors: ("On behalf of", spec.on_behalf_of.join(", ")),
             reason: spec.reason.clone(),
             terms: terms::effective_terms(object).unwrap_or_default(),
-            approvals: format_approvals(&status) + &approvers_clause(&status.eligible_approvers, status.needs_admin),
+            approvals: if status.required_approvals == Some(0) {
+                UNREVIEWED.to_owned()
+            } else {
+                format_approvals(&status) + &approvers_clause(&status.eligible_approvers, status.needs_admin)
+            },
             approval_details: ApprovalDetails::from_status(&status),
             impact: None,
             digest: request::status_digest(object),
@@ -94,7 +99,7 @@ impl RequestView {
         let outdated = review.iter().flat_map(|review| &review.outdated_keys);
         let others = request.contributors.iter().filter(|who| **who != request.requested_by);
         Self {
-            name: request.id.to_string(),
+            name: request.name().to_owned(),
             target: match (&request.key, request.changes.len()) {
                 (Some(key), _) => shown_path(&request.namespace, key),
                 (None, 0) => request.namespace.to_string(),
@@ -106,7 +111,7 @@ impl RequestView {
             hold_reason: response_hold_reason(request).map(str::to_owned),
             undo_status: response_undo_summary(request).or_else(|| Some(format!("until {}", request.undo_until?))),
             outdated_note: match outdated_reason(request) {
-                Some(why) if !request.key_changes().is_empty() => format!("{why}\n{}", amend_advice(&request.id)),
+                Some(why) if !request.key_changes().is_empty() => format!("{why}\n{}", amend_advice(request.name())),
                 Some(why) => why.to_owned(),
                 None => shown_keys(outdated.chain(changed_key).collect::<BTreeSet<_>>()),
             },
@@ -267,7 +272,7 @@ pub(crate) fn format_object_table(objects: &[PublishRequest], now: Timestamp) ->
 
 pub(crate) fn format_response_table(items: &[PublishRequestItem]) -> String {
     format_table(items.iter().map(|item| Row {
-        name: item.id.to_string(),
+        name: request_name(&item.id, item.name.as_deref()).to_owned(),
         target: match (&item.key, item.keys) {
             (Some(key), _) => shown_path(&item.namespace, key),
             (None, Some(count)) => format!("{} ({count} keys)", item.namespace),
@@ -276,6 +281,7 @@ pub(crate) fn format_response_table(items: &[PublishRequestItem]) -> String {
         operations: format!("{:?}", item.operation),
         state: state_label(item.state, item.outdated).into(),
         approvals: match item.approvals {
+            _ if item.required_approvals == 0 => UNREVIEWED.to_owned(),
             Some(count) => format!(
                 "{} of {}{}",
                 count.counted,
@@ -326,8 +332,8 @@ pub(crate) fn outdated_reason(request: &PublishRequestView) -> Option<&str> {
     request.review.as_ref()?.outdated.as_deref()
 }
 
-pub(crate) fn amend_advice(id: &RequestId) -> String {
-    format!("To submit it again on top of the live values: {KUBECTL_CONFMAN} amend {id}")
+pub(crate) fn amend_advice(name: &str) -> String {
+    format!("To submit it again on top of the live values: {KUBECTL_CONFMAN} amend {name}")
 }
 
 /// Returns whether the nodes closed the request without a review, because it would have changed nothing.
@@ -340,42 +346,45 @@ pub(crate) fn is_already_live(request: &PublishRequestView) -> bool {
 }
 
 pub(crate) fn status_line(request: &PublishRequestView) -> String {
-    let id = &request.id;
+    let name = request.name();
+    let cleared = if is_unreviewed(request) { UNREVIEWED } else { "approved" };
     let undo = request
         .undo_until
         .map(|until| format!("; it can be undone until {until}"));
     let end = request.temporary.as_ref().and_then(|it| it.expires_at);
     let undo = standby::expiry_clause(end) + &undo.unwrap_or_default();
     match (request.state, request.published_version) {
-        _ if let Some(why) = outdated_reason(request) => format!("{id}: outdated; {why}"),
-        _ if is_already_live(request) => format!("{id}: every key is already as requested, so nothing has changed"),
-        (RequestState::PendingReview, _) => format!("{id}: {}", response_approvals(request, " approvals")),
-        (RequestState::Approved, _) if let Some(name) = request.standby => {
-            standby::available_message(id.as_str(), name.as_str(), &KUBECTL_CONFMAN.to_string())
+        _ if let Some(why) = outdated_reason(request) => format!("{name}: outdated; {why}"),
+        _ if is_already_live(request) => format!("{name}: every key is already as requested, so nothing has changed"),
+        (RequestState::PendingReview, _) => format!("{name}: {}", response_approvals(request, " approvals")),
+        (RequestState::Approved, _) if let Some(switch) = request.standby => {
+            standby::available_message(name, switch.as_str(), &KUBECTL_CONFMAN.to_string())
         }
         (RequestState::Approved, _) if let Some(reason) = response_hold_reason(request) => {
-            format!("{id}: approved; {reason}")
+            format!("{name}: {cleared}; {reason}")
         }
         (RequestState::Approved, _) => {
-            format!("{id}: approved. A reviewer can publish it: {KUBECTL_CONFMAN} publish {id}")
+            format!("{name}: {cleared}. A reviewer can publish it: {KUBECTL_CONFMAN} publish {name}")
         }
-        (RequestState::Published, _) if erasure::body_of(request).is_some() => format!("{id}: approved"),
-        (RequestState::Published, _) if let Some(undone) = response_undo_summary(request) => format!("{id}: {undone}"),
+        (RequestState::Published, _) if erasure::body_of(request).is_some() => format!("{name}: {cleared}"),
+        (RequestState::Published, _) if let Some(undone) = response_undo_summary(request) => {
+            format!("{name}: {undone}")
+        }
         (RequestState::Published, Some(version)) if request.key.is_some() => {
-            format!("{id}: published as version {version}{undo}")
+            format!("{name}: published as version {version}{undo}")
         }
-        (RequestState::Published, _) => format!("{id}: published{undo}"),
-        (RequestState::Unknown, _) => format!("{id}: in a state that this plugin does not know; upgrade it"),
+        (RequestState::Published, _) => format!("{name}: published{undo}"),
+        (RequestState::Unknown, _) => format!("{name}: in a state that this plugin does not know; upgrade it"),
         (RequestState::Rejected, _) if let Some(step) = request.steps.last().filter(|step| step.machine) => {
             let reason = excerpt(step.comment.as_deref().unwrap_or("it gave no reason"), 200);
-            format!("{id}: rejected by the machine {}: {reason}", step.actor)
+            format!("{name}: rejected by the machine {}: {reason}", step.actor)
         }
-        (RequestState::Rejected, _) => format!("{id}: rejected"),
-        (RequestState::Withdrawn, _) => format!("{id}: withdrawn"),
+        (RequestState::Rejected, _) => format!("{name}: rejected"),
+        (RequestState::Withdrawn, _) => format!("{name}: withdrawn"),
         (RequestState::Superseded, _) => {
             let cause = request.steps.last().and_then(|step| step.comment.as_deref());
             format!(
-                "{id}: superseded; {}, so nothing was published",
+                "{name}: superseded; {}, so nothing was published",
                 to_shown(cause.unwrap_or("a key changed meanwhile"))
             )
         }
@@ -392,8 +401,15 @@ fn response_undo_summary(request: &PublishRequestView) -> Option<String> {
     Some(terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref()))
 }
 
+fn is_unreviewed(request: &PublishRequestView) -> bool {
+    request.required_approvals == 0 && !request.recovers_admins
+}
+
 /// Formats approvals as `0 of 1; user:bob can approve`, with `unit` after the count.
 fn response_approvals(request: &PublishRequestView, unit: &str) -> String {
+    if is_unreviewed(request) {
+        return UNREVIEWED.to_owned();
+    }
     let Some(review) = &request.review else {
         return format!("{} of {}{unit}", request.approvers.len(), request.required_approvals);
     };

@@ -98,12 +98,7 @@ fn describe_failure(view: &RolloutView, change: &RolloutChangeView) -> String {
 }
 
 fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kubernetes: bool) -> Option<String> {
-    let name_of = |it: &RolloutChangeView| {
-        let object = it.request_name.clone().filter(|_| has_kubernetes);
-        let request = object.or_else(|| it.request_id.as_ref().map(ToString::to_string));
-        request.unwrap_or_else(|| format!("write {}", it.index))
-    };
-    let (name, target) = (name_of(change), shell_quote(view.namespace.as_str()));
+    let (name, target) = (change.name(), shell_quote(view.namespace.as_str()));
     let is_queued = match change.state {
         RolloutChangeState::Queued => true,
         RolloutChangeState::RollingOut | RolloutChangeState::Unknown => false,
@@ -148,7 +143,7 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     let phase = attempt.stage.as_deref().map_or_else(|| "the bake".to_owned(), soak_in);
     let running = view.changes.iter();
     let running = running.filter(|it| matches!(it.state, RolloutChangeState::RollingOut | RolloutChangeState::Baking));
-    let owner = comma_separated(running.map(name_of));
+    let owner = comma_separated(running.map(RolloutChangeView::name));
     let (end, who) = if attempt.is_urgent && attempt.stage.is_some() {
         ("which is brief".to_owned(), "After that, a reviewer can move on")
     } else if attempt.has_soaked {

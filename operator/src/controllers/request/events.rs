@@ -1,6 +1,7 @@
 //! Builds a request's Events, which name the actor: one for each new step, pull request, undo and rejected review.
 
 use confman_api::internal::StepKind;
+use confman_api::names::actor_name;
 use confman_api::principal::Principal;
 use confman_crds::{
     PULL_REQUEST_VERIFIED, PublishRequestStatus, PullRequestStatus, RecordedStep, RefusedReview, Undone,
@@ -115,7 +116,7 @@ fn undo_event(Undone { by, time: _, comment }: &Undone, expired_in_queue: bool) 
         return EventSpec::normal("Expired", "Expire".to_owned(), comment.clone().unwrap_or_default());
     }
     let why = comment.as_ref().map(|comment| format!(": {comment}"));
-    let note = format!("undone by {by}{}", why.unwrap_or_default());
+    let note = format!("undone by {}{}", actor_name(by), why.unwrap_or_default());
     EventSpec::warning(UNDONE, format!("Undo by {by}"), note)
 }
 

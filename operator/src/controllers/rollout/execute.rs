@@ -102,6 +102,7 @@ pub(super) async fn execute(
                     &mut next.pending_undos,
                     &mut next.failure,
                     id.as_str(),
+                    &find_request_name(owner.context, &id),
                     rejection.as_deref(),
                 );
             }
@@ -292,6 +293,12 @@ pub(super) async fn delete_pod(namespace: &str, name: &str, uid: String, context
     api.delete(name, &params).await.map(drop)
 }
 
+fn find_request_name(context: &Context, id: &RequestId) -> String {
+    let requests = &context.stores().requests;
+    let request = requests.find(|summary| summary.metadata.uid.as_deref() == Some(id.as_str()));
+    request.map_or_else(|| id.to_string(), |request| request.name_any())
+}
+
 /// Asks the nodes to undo a request, and publishes an Event. Returns the nodes' message if they reject the undo.
 pub(super) async fn undo_request(
     owner: &RolloutOwner<'_>,
@@ -314,7 +321,7 @@ pub(super) async fn undo_request(
     };
     let requests = &context.stores().requests;
     let request = requests.find(|summary| summary.metadata.uid.as_deref() == Some(id.as_str()));
-    let name = request.as_ref().map_or(id.to_string(), |request| request.name_any());
+    let name = find_request_name(context, id);
     let (reason, note) = match &rejection {
         None => ("AutoUndone", format!("request {name} was undone: {cause}")),
         Some(why) => (

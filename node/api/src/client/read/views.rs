@@ -175,6 +175,16 @@ impl Client {
         self.get(query.into_path("/api/v1/publish-requests")).await
     }
 
+    /// Lists one page of the requests whose name, ID, namespace, requester, reason or keys have all `words`, newest first.
+    pub async fn search_publish_requests(
+        &self,
+        words: &str,
+        paging: &Paging,
+    ) -> Result<Page<PublishRequestItem>, ClientError> {
+        let query = self.read_query().with("q", Some(words)).with_paging(paging);
+        self.get(query.into_path("/api/v1/publish-requests")).await
+    }
+
     /// Lists one page of the active activations in `namespace` and below, with their keys. Nodes before 0.5.0 answer 400.
     pub async fn list_activations(
         &self,

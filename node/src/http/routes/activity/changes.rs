@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use confman_api::activity::{ActivityKey, ActivityRequest, ActivityValue, ActivityView};
 use confman_api::audit::{AuditValue, OmissionReason};
 use confman_api::delivery::DeliveryView;
+use confman_api::names::object_name;
 use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::entry::{ConfigEntry, Version};
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -16,6 +17,7 @@ use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{inheritance_layers, lineage};
+use crate::http::request_names::name_readable;
 use crate::http::routes::audit::values::{LoadError, PUBLISHING_ACTIONS, ValueLoader};
 use crate::http::routes::delivery;
 use crate::http::routes::page_history::PageHistory;
@@ -56,7 +58,10 @@ pub(super) fn describe(
         request: request
             .filter(|_| may_read)
             .map(|request| describe_request(scan.view, request)),
-        rollout_step: event.rollout_step().filter(|_| may_read),
+        rollout_step: event
+            .rollout_step()
+            .filter(|_| may_read)
+            .map(|step| name_readable(scan.view, &scan.caller, &step)),
         settings: None,
         keys: Vec::new(),
         delivery: None,
@@ -175,7 +180,7 @@ fn describe_request(view: &SnapshotView<'_>, request: &PublishRequest) -> Activi
     let can_undo = request.undone.is_none() && namespace.is_some_and(|it| !request.predates_namespace(it));
     ActivityRequest {
         id: request.id.clone(),
-        name: request.object.as_ref().map(|object| object.name.clone()),
+        name: object_name(request),
         undo_until: deadline.filter(|deadline| can_undo && *deadline > now()),
         undone: request.undone.is_some(),
     }

@@ -11,6 +11,7 @@ use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrde
 use super::relatives;
 use crate::auth::access::is_allowed;
 use crate::auth::caller::AuthenticatedCaller;
+use crate::http::request_names::name_readable;
 
 /// How many events after the publish are searched.
 const MAX_EVENTS: usize = 2000;
@@ -53,7 +54,7 @@ pub(in crate::http::routes) fn find(
                 at: event.time,
                 by: event.actor.principal.clone(),
                 namespace: event.resource.namespace.clone(),
-                message,
+                message: name_readable(view, caller, &message),
             });
         }
         FilterAction::PassOver

@@ -5,6 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
+use confman_api::names::{object_name, request_name};
 use confman_api::problem::Problem;
 use confman_api::publish_request::{ObjectView, RefusalView, ReviewView};
 use confman_core::access::Action;
@@ -414,14 +415,17 @@ impl ActionFinder {
             return Ok(None);
         };
         let has_moved = !decided.is_empty() || revision != rollout.revision;
+        let stored = request.as_ref().map_or(Ok(None), |id| view.request(id))?;
+        let name = stored.as_ref().and_then(object_name);
         let flag = request
             .as_ref()
-            .map(|id| format!(" --request {id}"))
+            .map(|id| format!(" --request {}", request_name(id, name.as_deref())))
             .unwrap_or_default();
         Ok(Some(ActionView {
             action: kind,
             namespace: path.clone(),
             request,
+            request_name: name,
             needs: if has_moved {
                 ActionNeeds::Nobody
             } else {
@@ -522,6 +526,7 @@ pub(in crate::http::routes) fn offer(kind: ActionKind, request: &PublishRequest)
         action: kind,
         namespace: request.namespace.clone(),
         request: Some(id.clone()),
+        request_name: object_name(request),
         needs: ActionNeeds::Nobody,
         approvals: None,
         urgent: false,

@@ -18,6 +18,7 @@ use super::actions::ActionFinder;
 use super::edits::replaced_version;
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
+use crate::http::request_names::name_readable;
 use crate::validate::Gate;
 
 const MAX_CARRIERS: usize = 20;
@@ -47,6 +48,9 @@ pub(in crate::http::routes) async fn after_taking_back(
         }
         found.retain(|carrier| !ids.contains(&carrier.request));
         found.truncate(MAX_CARRIERS);
+        for carrier in &mut found {
+            carrier.message = name_readable(view, &finder.caller, &carrier.message);
+        }
         Ok(found)
     });
     found.await.unwrap_or_default()

@@ -18,6 +18,7 @@ use confman_store::{ReadError, SnapshotView};
 use super::readers::{belongs_to, reader_views};
 use super::stages::stage_views;
 use crate::auth::access::lineage;
+use crate::http::request_names::name_all;
 use crate::readers::ReaderRecord;
 use crate::time::now;
 
@@ -268,7 +269,10 @@ fn change_view(
             Some(format!("it {KEPT}, and spreads no further: {cause}")),
         ),
         HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
-        HeldState::Queued => (RolloutChangeState::Queued, explain_wait(lineage, change, unmet_need)),
+        HeldState::Queued => (
+            RolloutChangeState::Queued,
+            explain_wait(lineage, change, unmet_need).map(|why| name_all(state, &why)),
+        ),
     };
     Ok(RolloutChangeView {
         index: change.index,

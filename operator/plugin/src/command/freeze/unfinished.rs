@@ -61,20 +61,20 @@ fn describe_rollout(rollout: &RolloutView, frozen: &NamespacePath) -> Vec<String
             change.state,
             RolloutChangeState::Queued | RolloutChangeState::RollingOut
         );
-        let Some(id) = change.id().filter(|_| is_related && will_spread) else {
+        if !(is_related && will_spread) {
             continue;
-        };
+        }
+        let name = change.name();
         lines.push(format!(
-            "warning: {} ({}) is published, and will still roll out in {}. To stop it:",
-            change.request_name.as_deref().unwrap_or(id.as_str()),
+            "warning: {name} ({}) is published, and will still roll out in {}. To stop it:",
             shown_keys(&change.keys),
             rollout.namespace
         ));
         lines.push(if change.is_activation {
-            format!("  {KUBECTL_CONFMAN} undo {id}")
+            format!("  {KUBECTL_CONFMAN} undo {name}")
         } else {
             format!(
-                "  {KUBECTL_CONFMAN} rollout abort {} --request {id}",
+                "  {KUBECTL_CONFMAN} rollout abort {} --request {name}",
                 shell_quote(rollout.namespace.as_str())
             )
         });

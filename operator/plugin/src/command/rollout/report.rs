@@ -21,7 +21,7 @@ pub(super) struct Report<'a> {
     pub(super) view: &'a RolloutView,
     /// How suggested commands name the namespace.
     pub(super) target: &'a str,
-    /// Whether suggested commands go through Kubernetes, where a request is known by its object's name.
+    /// Whether suggested commands go through Kubernetes.
     pub(super) has_kubernetes: bool,
     pub(super) is_wide: bool,
     /// Whether the nodes are too old to say what the caller can do.
@@ -202,9 +202,10 @@ impl Report<'_> {
     }
 
     fn change_name(&self, change: &RolloutChangeView) -> String {
-        let object = change.request_name.clone().filter(|_| self.has_kubernetes);
-        let request = object.or_else(|| change.request_id.as_ref().map(ToString::to_string));
-        let name = request.unwrap_or_else(|| format!("write-{}", change.index));
+        let name = change
+            .id()
+            .map(|id| request_argument(self.view, id.as_str()))
+            .unwrap_or_default();
         if let Some(standby) = change.standby {
             return format!("{standby} ({name})");
         }
@@ -371,6 +372,13 @@ impl Report<'_> {
                 action.command = action
                     .command
                     .replacen(action.namespace.as_str(), &shell_quote(self.target), 1);
+                if let Some((id, offered)) = action.request.as_ref().zip(action.name()) {
+                    let name = request_argument(self.view, id.as_str());
+                    action.command = action
+                        .command
+                        .replace(&format!("--request {offered}"), &format!("--request {name}"));
+                    action.request_name = Some(name);
+                }
             }
             text.push_str(&actions::describe(&action, self.has_kubernetes));
         }
@@ -500,6 +508,18 @@ impl Report<'_> {
     }
 }
 
+/// Returns what `--request` takes for the change `id`: its name, unless another change of the rollout has that too.
+pub(super) fn request_argument(view: &RolloutView, id: &str) -> String {
+    let (own, others): (Vec<&RolloutChangeView>, Vec<_>) = view
+        .changes
+        .iter()
+        .chain(&view.covered)
+        .partition(|change| change.request_id.as_ref().is_some_and(|own| own.as_str() == id));
+    own.first()
+        .filter(|change| others.iter().all(|other| other.request_name != change.request_name))
+        .map_or_else(|| id.to_owned(), |change| change.name())
+}
+
 fn describe_selection(view: &RolloutView, attempt: &AttemptView) -> String {
     if attempt.is_for_everyone {
         return "all applications".to_owned();
@@ -591,11 +611,25 @@ mod tests {
         view["actions"] = json!([{"action": "promote", "namespace": "/shop", "needs": "secondPublisher",
             "command": "kubectl confman rollout promote /shop"}]);
         let text = render(&view, true);
-        assert!(text.contains("To move on (needs a second reviewer):"), "{text}");
+        assert!(text.contains("To move it on (needs a second reviewer):"), "{text}");
         assert!(
             text.contains("kubectl confman rollout promote shop") && !text.contains("abort"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn changes_that_share_a_name_go_by_their_ids() {
+        let mut view = canary();
+        view["actions"] = json!([{"action": "abort", "namespace": "/shop", "needs": "nobody", "request": "id-1",
+            "requestName": "limit-2000", "command": "kubectl confman rollout abort /shop --request limit-2000"}]);
+        assert_eq!(
+            commands(&render(&view, false)),
+            ["rollout abort shop --request limit-2000"]
+        );
+        view["covered"] = view["changes"].clone();
+        view["covered"][0]["requestId"] = json!("id-2");
+        assert_eq!(commands(&render(&view, false)), ["rollout abort shop --request id-1"]);
     }
 
     #[test]

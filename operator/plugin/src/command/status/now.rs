@@ -41,7 +41,7 @@ fn render_item(item: &NowItem, has_kubernetes: bool) -> String {
     let mut facts = vec![item.namespace.to_string(), shown_keys(&item.keys)];
     facts.extend(item.who.as_ref().map(|who| format!("by {who}")));
     facts.extend(item.until.map(|end| format!("until {end}")));
-    facts.extend(item.request.as_ref().map(ToString::to_string));
+    facts.extend(item.name().map(str::to_owned));
     facts.retain(|fact| !fact.is_empty());
     let style = if matches!(item.kind, NowKind::Failure | NowKind::Deploy) {
         ERROR
@@ -64,8 +64,8 @@ fn render_item(item: &NowItem, has_kubernetes: bool) -> String {
 
 /// The nodes find actions only for the first items of a long backlog.
 fn details_command(item: &NowItem) -> Option<String> {
-    match &item.request {
-        Some(id) if item.kind != NowKind::Rollout => Some(format!("kubectl confman review {id}")),
+    match item.name() {
+        Some(name) if item.kind != NowKind::Rollout => Some(format!("kubectl confman review {}", sanitize(name))),
         Some(_) | None => matches!(item.kind, NowKind::Rollout | NowKind::Failure)
             .then(|| format!("kubectl confman rollout status {}", item.namespace)),
     }

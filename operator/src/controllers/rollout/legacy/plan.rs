@@ -209,6 +209,7 @@ pub(super) fn record_undo(status: &mut RolloutStatus, id: &str, rejection: Optio
             &mut stage.pending_undos,
             &mut stage.failure,
             id,
+            id,
             rejection,
         );
     }

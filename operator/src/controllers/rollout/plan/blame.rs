@@ -1,6 +1,6 @@
 //! Decides whether a failure was caused by a change, and which requests to undo for it.
 
-use confman_api::ids::RequestId;
+use confman_api::names::request_name;
 use confman_api::rollout::RolloutChangeView;
 use confman_crds::{DeliveryState, WorkloadStatus};
 
@@ -65,10 +65,10 @@ pub(crate) struct Source<'a> {
 
 impl<'a> Source<'a> {
     pub(crate) fn of(change: &'a RolloutChangeView) -> Self {
-        let id = change.request_id.as_ref().map(RequestId::as_str);
+        let id = change.request_id.as_ref();
         Self {
             namespace: change.namespace.as_str(),
-            request: change.request_name.as_deref().or(id),
+            request: id.map(|id| request_name(id, change.request_name.as_deref())),
             index: change.index,
             is_activation: change.is_activation,
         }
@@ -119,7 +119,9 @@ pub(crate) fn explain_shared_failure(changes: &[&RolloutChangeView], undone: &[S
             continue;
         };
         commands.push(match &change.request_name {
-            _ if !undone.contains(&id) => format!("`kubectl confman rollout retry {own_path} --request {id}`"),
+            _ if !undone.contains(&id) => {
+                format!("`kubectl confman rollout retry {own_path} --request {}`", change.name())
+            }
             Some(name) => format!("`kubectl confman resubmit {name}`"),
             None => format!("submit the values of {id} again"),
         });
@@ -132,13 +134,19 @@ pub(crate) fn explain_shared_failure(changes: &[&RolloutChangeView], undone: &[S
 }
 
 /// Removes `id` from the pending undos, and appends the nodes' `rejection`, if any, to the failure message.
-pub(crate) fn record_undo(pending: &mut Vec<String>, failure: &mut Option<String>, id: &str, rejection: Option<&str>) {
+pub(crate) fn record_undo(
+    pending: &mut Vec<String>,
+    failure: &mut Option<String>,
+    id: &str,
+    name: &str,
+    rejection: Option<&str>,
+) {
     let Some(position) = pending.iter().position(|pending| pending == id) else {
         return;
     };
     pending.remove(position);
     if let (Some(failure), Some(rejection)) = (failure, rejection) {
-        *failure = format!("{failure}. Request {id} was not undone: {rejection}");
+        *failure = format!("{failure}. Request {name} was not undone: {rejection}");
     }
 }
 

@@ -382,6 +382,7 @@ impl World {
                     &mut progress.pending_undos,
                     &mut progress.failure,
                     id.as_str(),
+                    id.as_str(),
                     rejection.as_deref(),
                 );
                 if rejection.is_some() {

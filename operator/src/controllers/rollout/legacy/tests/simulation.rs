@@ -402,7 +402,13 @@ impl World {
                 unreachable!("a watch only undoes: {step:?}")
             };
             let rejection = self.auto_undo(&id, cause);
-            blame::record_undo(&mut next.pending_undos, &mut next.failure, id.as_str(), rejection);
+            blame::record_undo(
+                &mut next.pending_undos,
+                &mut next.failure,
+                id.as_str(),
+                id.as_str(),
+                rejection,
+            );
         }
         self.watch = Some((settings, next));
     }

@@ -1,0 +1,75 @@
+//! Lists what the operator has undone lately. An undone change leaves its rollout, so only the audit log still has it.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+use confman_api::delivery::{NowItem, NowKind};
+use confman_api::names::object_name;
+use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::ids::NamespacePath;
+use confman_core::principal::Principal;
+use confman_core::state::StateView as _;
+use confman_store::{AuditRange, FilterAction, ReadError, ScanOrder};
+
+use super::{Collector, MAX_KEYS, new_item};
+use crate::time::now;
+
+const LISTED_FOR_MILLIS: i64 = 60 * 60 * 1000;
+/// How many of the latest events are searched.
+const MAX_EVENTS: usize = 2000;
+
+impl Collector<'_, '_> {
+    pub(super) fn add_automatic_undos(&mut self) -> Result<(), ReadError> {
+        let items = self.find_automatic_undos()?;
+        for mut item in self.limit(items) {
+            if let Some(id) = &item.request
+                && let Some(request) = self.view.request(id)?
+            {
+                item.request_name = object_name(&request);
+                item.who = Some(request.requested_by);
+            }
+            self.found.undone.push(item);
+        }
+        Ok(())
+    }
+
+    /// Returns one item for each log entry, newest first.
+    fn find_automatic_undos(&self) -> Result<Vec<NowItem>, ReadError> {
+        let range = AuditRange {
+            from: Bound::Unbounded,
+            to: Bound::Unbounded,
+            order: ScanOrder::NewestFirst,
+            limit: 1,
+            walk: MAX_EVENTS,
+        };
+        let oldest = now().as_millis() - LISTED_FOR_MILLIS;
+        let resets = self.view.time_resets();
+        let mut items = BTreeMap::new();
+        self.view.audit_in_subtree(&NamespacePath::root(), range, |event| {
+            if resets.corrected(event.position.index, event.time).as_millis() < oldest {
+                return FilterAction::End;
+            }
+            if event.action == AuditAction::ConfigRolledBack
+                && event.actor.principal == Principal::operator()
+                && self.may_read(&event.resource.namespace)
+                && let Some(key) = &event.resource.key
+            {
+                let item = items.entry(event.position.index).or_insert_with(|| describe(event));
+                item.keys.insert(0, key.clone());
+                item.keys.truncate(MAX_KEYS);
+            }
+            FilterAction::PassOver
+        })?;
+        Ok(items.into_values().rev().collect())
+    }
+}
+
+fn describe(undo: &AuditEvent) -> NowItem {
+    let cause = undo.comment.as_deref().unwrap_or("its rollout failed");
+    NowItem {
+        request: undo.workflow.as_ref().map(|workflow| workflow.request_id.clone()),
+        message: format!("undone by the operator: {cause}"),
+        since: Some(undo.time),
+        ..new_item(NowKind::Failure, &undo.resource.namespace)
+    }
+}
