@@ -8,6 +8,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::internal::RequestState::{
     Approved, PendingReview, Published, Rejected, Superseded, Unknown, Withdrawn,
 };
+use confman_api::names::actor_name;
 use confman_api::principal::Principal;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
@@ -53,7 +54,15 @@ struct Explanation {
 pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure> {
     let name = args.name.as_deref();
     let backend = Backend::for_request(options, name).await?;
-    let (mut explanation, waits, way_out) = match backend.find_request(name).await? {
+    let pruned = match name {
+        Some(name) => Box::pin(backend.find_outside_kubernetes(name)).await?,
+        None => None,
+    };
+    let found = match &pruned {
+        Some((nodes, request)) => FoundRequest::OnNodes(nodes, Box::new(request.clone())),
+        None => backend.find_request(name).await?,
+    };
+    let (mut explanation, waits, way_out) = match found {
         FoundRequest::Object(connection, object) => (
             build_explanation(&object),
             Box::pin(waiting::for_object(connection, &object)).await,
@@ -83,7 +92,7 @@ fn explain_response(request: &PublishRequestView) -> Explanation {
     for step in &request.steps {
         let verb = format!("{:?}", step.kind).to_lowercase();
         let kind = if step.machine { "the machine " } else { "" };
-        facts.push(format!("{} {verb} by {kind}{}", step.at, step.actor));
+        facts.push(format!("{} {verb} by {kind}{}", step.at, actor_name(&step.actor)));
     }
     facts.extend(ApprovalDetails::from_response(request).into_lines());
     if let Some(progress) = request.delivery.as_ref().filter(|_| request.state == Published) {
@@ -99,7 +108,7 @@ fn explain_response(request: &PublishRequestView) -> Explanation {
 const AWAITS_MACHINE: &str = "Only a machine's approval is missing. Check that its program is running.";
 
 fn next_step(request: &PublishRequestView) -> String {
-    let id = &request.id;
+    let name = request.name();
     let has_failed = matches!(request.state, Rejected | Withdrawn | Superseded) || outdated_reason(request).is_some();
     let review = request.review.as_ref();
     let has_people =
@@ -107,11 +116,11 @@ fn next_step(request: &PublishRequestView) -> String {
     match &request.revised_by {
         Some(later) => format!("It has a later revision: {KUBECTL_CONFMAN} explain {later}"),
         None if has_failed && request.key_changes().is_empty() => "Ask for the change again.".to_owned(),
-        None if has_failed => amend_advice(id),
+        None if has_failed => amend_advice(name),
         None if has_people && ApprovalDetails::from_response(request).lacks_only_machines() => {
             AWAITS_MACHINE.to_owned()
         }
-        None if request.state == PendingReview => format!("A reviewer: {KUBECTL_CONFMAN} approve {id}"),
+        None if request.state == PendingReview => format!("A reviewer: {KUBECTL_CONFMAN} approve {name}"),
         None => {
             let way_back = request.actions.iter().find(|open| open.action.is_way_back());
             way_back
@@ -272,7 +281,7 @@ fn history_lines(status: &PublishRequestStatus) -> Vec<String> {
     let happened = |step: &&RecordedStep| step.step != "Published" || !was_already_live(status);
     let recorded = status.recorded.iter().filter(happened).map(|step| {
         let verb = step.step.to_lowercase();
-        format!("{} {verb} by {}", step.time, step.actor)
+        format!("{} {verb} by {}", step.time, actor_name(&step.actor))
     });
     let refused = status.refused_reviews.iter().map(|refused| {
         let decision = refused.decision.to_lowercase();
