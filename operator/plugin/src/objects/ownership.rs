@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use confman_crds::ConfmanCluster;
+use confman_crds::{ConfmanCluster, REVIEW_OFF};
 
 use crate::objects::conditions::find_true;
 use crate::output::suggestion::KUBECTL_CONFMAN;
@@ -12,7 +12,7 @@ use crate::text::sanitize;
 /// `spec.owner` alone does not tell, since it may stay after review is turned on.
 pub(crate) fn is_review_off(cluster: &ConfmanCluster) -> bool {
     let status = cluster.status.as_ref();
-    status.is_some_and(|status| find_true(&status.conditions, "ReviewOff").is_some())
+    status.is_some_and(|status| find_true(&status.conditions, REVIEW_OFF).is_some())
 }
 
 /// Returns the owner, while review is off.
@@ -22,8 +22,7 @@ pub(crate) fn owner(cluster: &ConfmanCluster) -> Option<&str> {
 
 /// Returns the subjects that the spec makes root admins.
 pub(crate) fn root_admins(cluster: &ConfmanCluster) -> Vec<String> {
-    let spec = &cluster.spec;
-    spec.root_admins.iter().chain(&spec.owner).cloned().collect()
+    cluster.spec.all_root_admins()
 }
 
 pub(crate) fn describe(owner: impl Display) -> String {
