@@ -47,6 +47,36 @@ impl Cluster {
         Box::pin(Self::start(Value::Null, Value::Null, Some(keys), None)).await
     }
 
+    /// Starts a cluster that the user `owner` runs alone. It has no config namespace.
+    pub(crate) async fn owned_by(owner: &str) -> Self {
+        let cluster = Box::pin(Self::starting_for(owner)).await;
+        Box::pin(cluster.serve()).await;
+        let clusters = cluster.world.api::<ConfmanCluster>("admin").await;
+        clusters.wait_condition(NAME, "ReviewOff", "True").await;
+        cluster
+    }
+
+    /// Like `owned_by`, but the node starts only with `serve`.
+    pub(crate) async fn starting_for(owner: &str) -> Self {
+        let (world, nodes) = (World::empty().await, LocalNodes::with_binary(1, None));
+        let operator = world.run_operator(&nodes, true).await;
+        let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "owner": format!("user:{owner}")});
+        let created = world.create("platform", "confmanclusters", NAME, spec).await;
+        created.expect("platform may make clusters");
+        Self {
+            world,
+            nodes,
+            _operator: operator,
+        }
+    }
+
+    pub(crate) async fn serve(&self) {
+        self.world.start_node(&self.nodes).await;
+        mark_pod_ready(&self.world).await;
+        let clusters = self.world.api::<ConfmanCluster>("admin").await;
+        clusters.wait_condition(NAME, "Ready", "True").await;
+    }
+
     pub(crate) fn terminal(&self) -> Terminal {
         Terminal::new(&self.world.namespace, self.nodes.http_url(0))
     }

@@ -20,6 +20,7 @@ mod nested_keys;
 mod offboarding;
 mod on_call;
 mod onboarding;
+mod onboarding_roles;
 mod other_namespaces;
 mod permanent_values;
 mod port_forward;

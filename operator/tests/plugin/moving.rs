@@ -14,7 +14,7 @@ use crate::reviews::assert_shows;
 use crate::terminal::Terminal;
 
 /// No kubelet runs here, so only a workload without replicas lets a rollout pass.
-async fn create_workload(team: &World, name: &str) {
+pub(crate) async fn create_workload(team: &World, name: &str) {
     let labels = json!({"app": name});
     let container = json!({"name": "app", "image": "app", "envFrom": [{"configMapRef": {"name": name}}]});
     let deployment = json!({"metadata": {"name": name}, "spec": {"replicas": 0, "selector": {"matchLabels": labels},
@@ -22,7 +22,7 @@ async fn create_workload(team: &World, name: &str) {
     team.api::<Deployment>("admin").await.must_create(deployment).await;
 }
 
-fn deploy(terminal: &Terminal, name: &str, size: &str) {
+pub(crate) fn deploy(terminal: &Terminal, name: &str, size: &str) {
     let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name},
         "data": {"LEVEL": "info", "SIZE": size}});
     assert_shows(
@@ -32,7 +32,7 @@ fn deploy(terminal: &Terminal, name: &str, size: &str) {
     );
 }
 
-async fn wait_for(terminal: &Terminal, line: &str, text: &str) {
+pub(crate) async fn wait_for(terminal: &Terminal, line: &str, text: &str) {
     eventually(text, async || {
         let (screen, _) = terminal.capture(line);
         ensure(screen.contains(text), screen)

@@ -9,6 +9,8 @@
 //!    were rejected.
 //! 3. The `ConfigSet`s and the `ConfigNamespace` are deleted, which ends the operator's writes.
 //! 4. The `ConfigMap`s are released, and the other traces are removed.
+//!
+//! An approver with only Confman's roles leaves steps 2 to 4 to the first admin. While review is off, nobody approves.
 
 mod apply;
 mod checks;
@@ -21,6 +23,7 @@ mod tests;
 use confman_api::ids::NamespacePath;
 
 use crate::client::connection::Connection;
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::request::outcome::TimeoutArgs;
@@ -38,7 +41,7 @@ pub(crate) struct Offboard {
     /// Make the changes instead of printing them.
     #[arg(long)]
     apply: bool,
-    /// As the second admin: review what --apply has submitted, then finish.
+    /// As the second admin: review what --apply has submitted, then finish if you may.
     #[arg(long, conflicts_with = "apply")]
     approve: bool,
     #[command(flatten)]
@@ -50,7 +53,8 @@ pub(crate) async fn run(connection: &Connection, args: &Offboard) -> Result<(), 
     if writes && connection.options.output.is_machine_readable() {
         return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
     }
-    let (team, nodes) = Box::pin(observe::connect(connection, &args.path, args.name.as_deref())).await?;
+    let (mut team, nodes) = Box::pin(observe::connect(connection, &args.path, args.name.as_deref())).await?;
+    team.only_approves = args.approve && !Box::pin(may_finish(connection, &nodes, &team)).await?;
     let state = Box::pin(observe::state(connection, &nodes, &team)).await?;
     if !plan::has_traces(&team, &state) {
         let message = format!(
@@ -92,4 +96,17 @@ pub(crate) async fn run(connection: &Connection, args: &Offboard) -> Result<(), 
         timeout: args.wait.timeout,
     };
     Box::pin(run.execute(&state)).await
+}
+
+/// Whether the user may read all that the cleanup changes, and revoke the delegation.
+async fn may_finish(connection: &Connection, nodes: &NodeConnection, team: &observe::Team) -> Result<bool, Failure> {
+    let state = match Box::pin(observe::state(connection, nodes, team)).await {
+        Err(failure) if failure.is_forbidden() => return Ok(false),
+        other => other?,
+    };
+    let Some(patch) = plan::revoke_delegation(team, &state) else {
+        return Ok(true);
+    };
+    let dry_run = patch.send(&connection.client, true).await;
+    Ok(!matches!(dry_run, Err(kube::Error::Api(status)) if status.code == 403))
 }

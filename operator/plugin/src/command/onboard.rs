@@ -20,9 +20,12 @@
 //! the `ConfigSet`.
 //!
 //! A reader has no `ConfigSet`. Its setup grants a role, and its switch and rollout wait until that is in force.
+//!
+//! While review is off there are no approvals, so one run does it all, and then waits for the canary's `protection`.
 
 mod adopt;
 mod apply;
+mod approvers;
 mod bindings;
 mod canary;
 mod checks;
@@ -31,6 +34,7 @@ mod config_set;
 mod consumers;
 mod extra_keys;
 mod input;
+mod messages;
 mod observe;
 mod own_path;
 mod plan;
@@ -38,11 +42,13 @@ mod planner;
 mod pod_admission;
 mod print;
 mod progress;
+mod protection;
 mod reader;
 mod reader_template;
 mod rebuild;
 mod restarts;
 mod sources;
+mod startup;
 mod switch;
 #[cfg(test)]
 mod tests;
@@ -54,7 +60,9 @@ mod writers;
 
 use std::io::{self, IsTerminal as _};
 
-pub(super) use self::apply::{approve, write_all};
+pub(super) use self::apply::{approve, write_all, write_for_approver};
+pub(crate) use self::approvers::root_admin_bindings;
+pub(super) use self::approvers::{approver_role_name, root_admin_binding_name};
 pub(super) use self::bindings::config_map_role_name;
 pub(crate) use self::input::{Onboard, projection_name};
 pub(super) use self::observe::find_role;
@@ -72,12 +80,18 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     if writes && connection.options.output.is_machine_readable() {
         return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
     }
+    if args.apply {
+        Box::pin(startup::wait(connection, args.pod_timeout())).await?;
+    }
     let (mut input, mut state) = Box::pin(read(connection, args)).await?;
     let mut notes = checks::check_input(&input, &state)?;
     let mut plan = planner::plan(&input, &state)?;
     if let Some((own, note)) = own_path::offer(&input, &state, &plan) {
         print_notice(&sanitize(&note));
-        if is_interactive(connection) && confirm(&format!("Use {} instead?", own.path), "Name that path")? {
+        if !input.is_unreviewed
+            && is_interactive(connection)
+            && confirm(&format!("Use {} instead?", own.path), "Name that path")?
+        {
             (input, state) = Box::pin(read(connection, &own)).await?;
             notes = checks::check_input(&input, &state)?;
             plan = planner::plan(&input, &state)?;
@@ -90,6 +104,7 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     if !writes && state.origin.is_none() {
         let sets = Box::pin(observe::visible_config_sets(connection)).await?;
         rebuild::add_config_sets(&input, &sets, &mut plan)?;
+        approvers::add_manifests(&input, &state, &mut plan)?;
     }
     notes.extend(plan.notes.iter().cloned());
     notes.extend(canary::limits(&input, &state, &plan));
@@ -135,6 +150,11 @@ fn choose_deploys(connection: &Connection, state: &observe::State, config_maps: 
 /// missing permission, unless it only adds a reader.
 fn name_required_user(args: &Onboard, failure: Failure) -> Failure {
     match failure.message.split_once('\n') {
+        Some(_) if failure.is_forbidden() && args.approve => failure.kind.with_message(format!(
+            "{}\nA root admin who is also a Kubernetes admin gives you what you need in the team's namespace by running this \
+             with --apply",
+            failure.message
+        )),
         Some((refusal, _)) if failure.is_forbidden() && !args.reader => failure.kind.with_message(format!(
             "{refusal}\nAsk a root admin of the ConfmanCluster who is also a Kubernetes cluster admin to run this"
         )),

@@ -15,10 +15,11 @@ use super::{checks, print};
 use crate::client::connection::Connection;
 use crate::client::nodes::NodeConnection;
 use crate::client::user::KubernetesUser;
-use crate::command::onboard::{Approval, Write, approve, write_all};
+use crate::command::onboard::{Approval, Write, approve, root_admin_bindings, write_all, write_for_approver};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
+use crate::objects::ownership::{is_review_off, root_admins};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::{self, print_notice};
 use crate::text::sanitize;
@@ -38,6 +39,8 @@ enum Step {
     DeleteObjects,
     CleanUp,
     WaitForOperator,
+    /// The rest needs more than Confman's roles.
+    HandBack,
     /// Another person, or the end of a freeze, must come first.
     Held(String),
     Stalled(String),
@@ -45,10 +48,16 @@ enum Step {
 
 fn next_step(team: &Team, state: &State, user: &KubernetesUser) -> Step {
     let object = state.governing_object(team);
-    if let Some(step) = object.and_then(|object| governance_step(team, object, user)) {
-        return step;
+    let is_root_admin = user.is_among(&root_admins(&state.cluster));
+    let is_unreviewed = is_root_admin && is_review_off(&state.cluster);
+    match object.and_then(|object| governance_step(team, object, user)) {
+        Some(Step::Approve(approval)) if approval.is_own && is_unreviewed => return Step::WaitForOperator,
+        Some(Step::Held(why)) if is_unreviewed => return Step::Stalled(why),
+        Some(step) => return step,
+        None if team.only_approves => return Step::HandBack,
+        None => {}
     }
-    if !user.is_among(&state.cluster.spec.root_admins) {
+    if !is_root_admin {
         return Step::Held("The remaining steps need a root admin".to_owned());
     }
     if let Some(patch) =
@@ -136,7 +145,16 @@ impl Run<'_> {
                     (may_approve, waiting_since) = (false, Instant::now());
                 }
                 Step::Approve(approval) => {
+                    Box::pin(self.bind_approvers(&state)).await?;
                     return self.hand_over(&state, &format!("Waiting for approval:\n  {}", approval.description));
+                }
+                Step::HandBack => {
+                    print_notice(&sanitize(&format!(
+                        "Your part is done. Changes now get no canary, and Confman still writes the ConfigMaps.\nA root \
+                         admin who is a Kubernetes admin finishes with:\n  {}",
+                        team.command("--apply")
+                    )));
+                    return Ok(());
                 }
                 Step::Held(why) => return self.hand_over(&state, &why),
                 Step::Stalled(why) => return Err(self.unfinished(FailureKind::Rejected, &why)),
@@ -164,6 +182,16 @@ impl Run<'_> {
             team.name
         );
         Err(self.unfinished(FailureKind::Timeout, &why))
+    }
+
+    /// The team may have been onboarded by an earlier release, or before the approver became a root admin.
+    async fn bind_approvers(&self, state: &State) -> Result<(), Failure> {
+        if self.mode == Mode::Apply {
+            let admins = root_admins(&state.cluster);
+            let planned = root_admin_bindings(self.connection, &self.team.namespace, &admins).await;
+            output::on_stderr(Box::pin(write_for_approver(self.connection, planned))).await?;
+        }
+        Ok(())
     }
 
     /// Removing the rollout also lets through a change that was published while the approver read the prompt.

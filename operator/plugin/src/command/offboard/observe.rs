@@ -21,7 +21,9 @@ use crate::change::view::EffectiveView;
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
-use crate::command::onboard::{config_map_role_name, find_role, is_backup_name, is_deploy_copy_name};
+use crate::command::onboard::{
+    approver_role_name, config_map_role_name, find_role, is_backup_name, is_deploy_copy_name,
+};
 use crate::failure::{Failure, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::workloads;
@@ -36,9 +38,16 @@ pub(super) struct Team {
     /// Name of the `ConfigNamespace`.
     pub(super) name: String,
     pub(super) cluster: ClusterRef,
+    /// Whether the user leaves the cleanup to another, so that only Confman's own objects are read.
+    pub(super) only_approves: bool,
 }
 
 impl Team {
+    /// Returns the names of the `Role`s that `onboard` may have added, which are also those of their bindings.
+    pub(super) fn role_names(&self) -> [String; 2] {
+        [config_map_role_name(&self.name), approver_role_name(&self.name)]
+    }
+
     /// Returns the command that continues the offboarding at any point, for any admin.
     pub(super) fn command(&self, flag: &str) -> String {
         let home = self.cluster.namespace.as_ref().unwrap_or(&self.namespace);
@@ -87,7 +96,7 @@ pub(super) struct State {
     /// The names of the `ConfigMap`s to which any pod or workload refers.
     pub(super) used_config_maps: BTreeSet<String>,
     pub(super) pods: Vec<users::User>,
-    pub(super) config_map_role: Option<Role>,
+    pub(super) roles: Vec<Role>,
     pub(super) bindings: Vec<RoleBinding>,
     pub(super) has_canary_label: bool,
 }
@@ -107,7 +116,7 @@ impl State {
             workloads: Vec::new(),
             used_config_maps: BTreeSet::new(),
             pods: Vec::new(),
-            config_map_role: None,
+            roles: Vec::new(),
             bindings: Vec::new(),
             has_canary_label: false,
         }
@@ -171,6 +180,7 @@ pub(super) async fn connect(
         namespace: connection.namespace.clone(),
         name,
         cluster: cluster.cluster_ref(),
+        only_approves: false,
     };
     let nodes = Box::pin(NodeConnection::for_cluster(connection, &cluster, None)).await?;
     Ok((team, nodes))
@@ -178,7 +188,11 @@ pub(super) async fn connect(
 
 pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team: &Team) -> Result<State, Failure> {
     // The ConfigMaps are read before the nodes, so that the nodes know of any change that is in them.
-    let maps = connection.list::<ConfigMap>().await?;
+    let maps = if team.only_approves {
+        Vec::new()
+    } else {
+        connection.list::<ConfigMap>().await?
+    };
     let stored = Box::pin(read_from_nodes(nodes, &team.path)).await?;
     let mut state = State::new(Box::pin(connection.select_cluster(Some(&team.cluster))).await?, stored);
     for object in connection.list::<ConfigNamespace>().await? {
@@ -204,8 +218,13 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
     }
     state.config_sets = connection.list().await?;
     state.config_sets.retain(|set| set.spec.namespace_ref.name == team.name);
+    if team.only_approves {
+        return Ok(state);
+    }
     state.bindings = connection.list().await?;
-    state.config_map_role = find_role(connection, &config_map_role_name(&team.name)).await?;
+    for name in team.role_names() {
+        state.roles.extend(find_role(connection, &name).await?);
+    }
     Box::pin(read_workloads(connection, team, &mut state)).await?;
     let namespaces = Api::<Namespace>::all(connection.client.clone());
     let found = namespaces.get(&team.namespace).await;

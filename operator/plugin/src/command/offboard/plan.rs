@@ -1,11 +1,12 @@
 //! Computes the changes that an offboarding still has to make. It does no I/O.
 
 use confman_api::ids::NamespacePath;
+use confman_api::principal::Principal;
 use confman_crds::{
     ConfigNamespace, DeletionPolicy, Projection, RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, Workflow,
 };
 use confman_translate::adoption;
-use confman_translate::cluster_roles::{DEPLOYS_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
+use confman_translate::cluster_roles::{DEPLOYS_ROLE, EDIT_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
 use confman_translate::rollout::resolve_stages;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::rbac::v1::RoleBinding;
@@ -15,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::observe::{State, Team};
 use crate::client::cluster::refers_to;
-use crate::command::onboard::{Write, config_map_role_name};
+use crate::command::onboard::{Write, root_admin_binding_name};
 use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
 use crate::objects::delegation;
@@ -134,12 +135,19 @@ pub(super) fn reason_to_keep_roles(state: &State) -> Option<&'static str> {
     has_rules.then_some("workflow.approvers relies on them")
 }
 
-/// Returns the patch that revokes the roles of groups of people. Any other subject may be an HTTP reader.
+/// Returns the patch that revokes the roles of groups of people, and of the users that `onboard` has bound. Any other
+/// subject may be an HTTP reader.
 pub(super) fn revoke_roles(state: &State, object: &ConfigNamespace) -> Option<JsonPatch> {
     let granted = object.spec.roles.as_ref()?;
+    let editing = state.bindings.iter().filter(|it| it.name_any() == EDIT_ROLE);
+    let bound = editing
+        .flat_map(|it| it.subjects.iter().flatten())
+        .filter(|it| it.kind == "User");
+    let users: Vec<_> = bound.map(|it| Principal::user(&it.name).to_string()).collect();
     let mut kept = granted.clone();
     for subjects in [&mut kept.editor, &mut kept.publisher, &mut kept.admin] {
         subjects.retain(|subject| !subject.starts_with("group:") || subject.starts_with("group:system:"));
+        subjects.retain(|subject| !users.contains(subject));
     }
     if kept == *granted || reason_to_keep_roles(state).is_some() {
         return None;
@@ -185,13 +193,13 @@ pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
             cleanup.deletions.push(Deletion::of(copy));
         }
     }
-    let role = config_map_role_name(&team.name);
+    let roles = team.role_names();
     let own_bindings = state
         .bindings
         .iter()
-        .filter(|it| it.name_any() == role && it.role_ref.name == role);
+        .filter(|it| it.name_any() == it.role_ref.name && roles.contains(&it.role_ref.name));
     cleanup.deletions.extend(own_bindings.map(Deletion::of));
-    cleanup.deletions.extend(state.config_map_role.iter().map(Deletion::of));
+    cleanup.deletions.extend(state.roles.iter().map(Deletion::of));
     if state.neighbours.is_empty() {
         cleanup.removes_canary_label = state.has_canary_label;
         // Beside the cluster, the same roles let its admins govern it.
@@ -219,7 +227,8 @@ fn is_from_onboarding(binding: &RoleBinding) -> bool {
     let mut roles = vec![PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE, DEPLOYS_ROLE];
     roles.extend(TEAM_ROLES.map(|(_, role)| role));
     let role = &binding.role_ref;
-    role.kind == "ClusterRole" && role.name == binding.name_any() && roles.contains(&role.name.as_str())
+    let names = [role.name.clone(), root_admin_binding_name(&role.name)];
+    role.kind == "ClusterRole" && names.contains(&binding.name_any()) && roles.contains(&role.name.as_str())
 }
 
 fn release(map: &ConfigMap) -> Option<JsonPatch> {

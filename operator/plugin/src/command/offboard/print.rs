@@ -14,6 +14,7 @@ use crate::client::connection::Connection;
 use crate::command::onboard::{Write, manifest};
 use crate::failure::Failure;
 use crate::governance::Governed as _;
+use crate::objects::ownership::is_review_off;
 use crate::output::to_yaml_file;
 use crate::text::{comma_separated, sanitize};
 
@@ -55,10 +56,15 @@ fn steps(team: &Team, state: &State) -> Vec<String> {
     let mut steps = Vec::new();
     if let Some(object) = state.governing_object(team) {
         if plan::remove_safeguards(object).is_some() || object.governance_state().pending.is_some() {
-            steps.push("remove the rollout and automatic undo, once another admin approves".to_owned());
+            let condition = if is_review_off(&state.cluster) {
+                ""
+            } else {
+                ", once another admin approves"
+            };
+            steps.push(format!("remove the rollout and automatic undo{condition}"));
         }
         if plan::revoke_roles(state, object).is_some() {
-            steps.push("revoke the roles of the team's groups".to_owned());
+            steps.push("revoke the team's roles".to_owned());
         }
     }
     let cleanup = plan::cleanup(team, state);

@@ -104,9 +104,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
     let undo = rollout::join(input, state, workload, &mut with_rollout, plan)?;
     plan.add_manifest(&declared, &with_rollout);
     for set in sets {
-        let mut stored = state.config_sets().map(|(stored, _)| stored);
-        let existing = stored.find(|it| it.metadata.name == set.metadata.name);
-        plan.setup.extend(Write::between(existing, &set));
+        plan.setup.extend(Write::between(state.stored_set(&set), &set));
         let Some(mut finished) = deploys::hand_over_keys(&set, plan)? else {
             continue;
         };

@@ -3,16 +3,21 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use confman_api::ids::NamespacePath;
+use confman_api::setting_name::to_shown;
+
 use super::input::Input;
+use super::messages::{approvals_message, done_message, hand_back_message, held_message};
+use super::observe::State;
 use super::plan::Plan;
 use super::progress::{Approval, Step, next_step};
 use super::write::Write;
-use super::{checks, observe, planner, pod_admission};
+use super::{approvers, checks, observe, planner, pod_admission};
 use crate::client::connection::Connection;
 use crate::command::decide::{self, DecisionInput};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::suggestion::{KUBECTL_CONFMAN, with_namespace};
-use crate::output::{self, Progress};
+use crate::output::{self, Progress, print_notice};
 use crate::request::outcome::Decision;
 use crate::text::{comma_separated, sanitize};
 
@@ -22,7 +27,8 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
     let (mut progress, mut waiting_since) = (Progress::default(), Instant::now());
     let (mut has_written, mut may_renew_stamp) = (false, input.args.apply);
     let (mut approved_digests, mut replaced) = (BTreeSet::new(), None::<BTreeSet<String>>);
-    let mut may_label = true;
+    let (mut may_label, mut may_prepare) = (true, input.args.apply && !input.is_unreviewed);
+    let mut unstalled_at = Instant::now();
     loop {
         let state = Box::pin(observe::state(connection, input)).await?;
         let plan = planner::plan(input, &state)?;
@@ -37,15 +43,21 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
         if may_label && plan.labels_namespace && writes.is_empty() {
             may_label = false;
             has_written |= Box::pin(pod_admission::label_namespace(connection)).await?;
+            continue;
         }
         let (mut kind, mut message) = (FailureKind::Timeout, "the objects keep changing".to_owned());
         if writes.is_empty() {
-            match next_step(input, &state, &plan) {
+            let step = next_step(input, &state, &plan);
+            let is_last = matches!(step, Step::Approve(_) | Step::Held(_)) || (step == Step::Done && has_written);
+            if may_prepare && is_last && waiting_since.elapsed() <= input.args.pod_timeout() {
+                progress = Progress::default();
+                may_prepare = !Box::pin(prepare_approval(connection, input, &state, &plan)).await?;
+                continue;
+            }
+            match step {
                 Step::Done => {
-                    return say(
-                        &mut progress,
-                        &done_message(input, &plan, has_written, replaced.as_ref()),
-                    );
+                    let text = done_message(input, &state, &plan, has_written, replaced.as_ref());
+                    return say(&mut progress, &text);
                 }
                 Step::Held(why) => return say(&mut progress, &held_message(input, &why)),
                 Step::Approve(approval) if input.args.approve && approval.is_own => {
@@ -80,19 +92,89 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
         } else {
             progress = Progress::default();
             checks::check_authority(input, &writes)?;
-            may_renew_stamp &= !Box::pin(write_all(connection, &writes)).await?;
+            match Box::pin(write_all(connection, &writes)).await {
+                Err(failure) if input.args.approve && failure.is_forbidden() => {
+                    return say(&mut progress, &hand_back_message(input, &plan));
+                }
+                written => may_renew_stamp &= !written?,
+            }
             has_written = true;
         }
-        if waiting_since.elapsed() > input.args.wait.timeout {
-            if plan.awaits_values() && plan.moves_from.is_none() {
-                message.push_str(".\nA key that a schema marks as sensitive is never projected; move it to a Secret");
-            }
-            return Err(kind.with_message(format!(
-                "the onboarding is not finished: {message}.\n`{KUBECTL_CONFMAN} doctor` lists what is missing. Running this \
-                 again continues from here"
-            )));
+        if kind == FailureKind::Timeout {
+            unstalled_at = Instant::now();
+        }
+        if is_overdue(input, waiting_since, unstalled_at) {
+            return Err(kind.with_message(Box::pin(explain_timeout(connection, input, &plan, &message)).await));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// An unreviewed onboarding also waits for pods, but no longer than any other for an object that needs a fix.
+fn is_overdue(input: &Input, waiting_since: Instant, unstalled_at: Instant) -> bool {
+    let args = &input.args;
+    if input.is_unreviewed {
+        waiting_since.elapsed() > args.pod_timeout() || unstalled_at.elapsed() > args.wait.timeout
+    } else {
+        waiting_since.elapsed() > args.wait.timeout
+    }
+}
+
+async fn explain_timeout(connection: &Connection, input: &Input, plan: &Plan, awaited: &str) -> String {
+    let mut lines = vec![format!("the onboarding is not finished: {awaited}")];
+    if plan.awaits_values() && plan.moves_from.is_none() {
+        let mut keys = Box::pin(observe::sensitive_keys(connection, input))
+            .await
+            .unwrap_or_default();
+        keys.retain(|key| plan.awaits_key(key));
+        if !keys.is_empty() {
+            lines.push(format!(
+                "Keys that a schema marks as sensitive are never projected; move these to a Secret: {}",
+                comma_separated(keys.iter().map(|key| to_shown(key)))
+            ));
+        }
+    }
+    lines.push(format!(
+        "`{KUBECTL_CONFMAN} doctor` lists what is missing. Running this again continues from here"
+    ));
+    lines.join(".\n")
+}
+
+/// Does what the approver may not. Returns false if it must be planned again.
+async fn prepare_approval(connection: &Connection, input: &Input, state: &State, plan: &Plan) -> Result<bool, Failure> {
+    if input.is_admin_of(&NamespacePath::root()) {
+        let access = Box::pin(approvers::access(connection, input, state, plan)).await;
+        if !Box::pin(write_for_approver(connection, access)).await? {
+            return Ok(false);
+        }
+    }
+    if !input.args.adopt {
+        return Ok(true);
+    }
+    // An adoption only annotates workloads, which has no effect until the rollout lists them.
+    let opt_ins = plan.switch.iter().filter(|patch| patch.resource.group != "confman.io");
+    let writes = opt_ins.cloned().map(Write::Patch).collect();
+    Box::pin(write_for_approver(connection, Ok(writes))).await
+}
+
+/// Like `write_all`, but a refusal to plan or make the writes is only noted, since the approver may not need them.
+pub(crate) async fn write_for_approver(
+    connection: &Connection,
+    planned: Result<Vec<Write>, Failure>,
+) -> Result<bool, Failure> {
+    let written = match planned {
+        Ok(writes) => Box::pin(write_all(connection, &writes)).await,
+        Err(failure) => Err(failure),
+    };
+    match written {
+        Err(failure) if failure.kind == FailureKind::Rejected => {
+            let refusal = failure.message.lines().next().unwrap_or_default();
+            print_notice(&sanitize(&format!(
+                "note: if the approver lacks access, have a Kubernetes admin run this too: {refusal}"
+            )));
+            Ok(true)
+        }
+        other => other,
     }
 }
 
@@ -153,102 +235,4 @@ pub(crate) async fn approve(
 fn say(progress: &mut Progress, text: &str) -> Result<(), Failure> {
     *progress = Progress::default();
     output::write(&sanitize(text))
-}
-
-fn approvals_message(input: &Input, plan: &Plan, approval: &Approval) -> String {
-    let mut lines = vec![
-        "Waiting for approval:".to_owned(),
-        format!("  {}", approval.description),
-    ];
-    if let Some(from) = &plan.moves_from {
-        lines.push(format!(
-            "Approve the edit of {from} only with the command below, which first compares the values."
-        ));
-    } else if plan.awaits_values() && !approval.is_for_values {
-        let source = if plan.awaits_config_set() {
-            format!("ConfigSet {}", input.name)
-        } else {
-            "the ConfigMaps".to_owned()
-        };
-        lines.push(format!(
-            "  then the values of {source}, by another root admin or one of the team's reviewers"
-        ));
-    }
-    let who = if input.args.reader {
-        "The approver"
-    } else {
-        "Another root admin"
-    };
-    let is_unswitched = !plan.sources.is_empty() || (input.args.reader && !plan.is_switch_due());
-    lines.push(match plan.workload.as_ref().filter(|_| is_unswitched) {
-        Some(workload) => format!("{workload} is unchanged so far. {who} approves and switches it with:"),
-        None => format!("{who} approves with:"),
-    });
-    format!("{}\n  {}\n", lines.join("\n"), input.command("--approve"))
-}
-
-fn held_message(input: &Input, why: &str) -> String {
-    format!("{why}\nAfter that, continue with:\n  {}\n", input.command("--approve"))
-}
-
-/// `replaced` has the `ConfigMap`s that the workload gave up, and is `None` if this run switched nothing.
-fn done_message(input: &Input, plan: &Plan, has_written: bool, replaced: Option<&BTreeSet<String>>) -> String {
-    let (namespace, path) = (&input.namespace, &input.args.path);
-    let unchanged = if has_written { "" } else { "; nothing was changed" };
-    let summary = format!("{path} is onboarded in Kubernetes namespace {namespace}{unchanged}\n");
-    if has_written && !plan.adoptions.is_empty() {
-        return format!("{summary}{}", adoption_message(input, plan));
-    }
-    let (workload, change) = match (&plan.workload, replaced) {
-        (Some(workload), Some(_)) if input.args.reader => (
-            workload,
-            "the address in CONFMAN_URL and a token in CONFMAN_TOKEN_FILE".to_owned(),
-        ),
-        (Some(workload), Some(replaced)) if !replaced.is_empty() => {
-            let change = format!(
-                "ConfigMap {}. Once all its pods are new and healthy, delete these ConfigMaps unless something else uses \
-                 them: {}",
-                input.projection_name(),
-                comma_separated(replaced)
-            );
-            (workload, change)
-        }
-        _ => return summary,
-    };
-    match workload.restart_obstacle() {
-        None => format!("{summary}{workload} restarts with {change}\n"),
-        Some(why) => format!("{summary}{workload} does not restart by itself: {why}.\nIts new pods get {change}\n"),
-    }
-}
-
-fn adoption_message(input: &Input, plan: &Plan) -> String {
-    let (path, mut lines) = (&input.args.path, Vec::new());
-    for projection in &plan.adoptions {
-        let name = &projection.config_map_name;
-        lines.push(match &projection.folder {
-            Some(folder) => {
-                format!("ConfigMap {name} is adopted. Its keys, also new ones, are named {folder}/KEY in {path}")
-            }
-            None => format!("ConfigMap {name} is adopted. Its keys have the same names in {path}"),
-        });
-    }
-    let deployed = plan.deployed_maps();
-    if !deployed.is_empty() {
-        return format!(
-            "{}\nDeploys publish their edits of {}, which stay in Git. This prints the marks that a rebuild needs there:\n  {}\n",
-            lines.join("\n"),
-            comma_separated(deployed),
-            input.command("").trim_end()
-        );
-    }
-    let helm_advice = if plan.is_owned_by_helm {
-        "Moving the ConfigSet into the chart takes `helm upgrade --take-ownership` once\n"
-    } else {
-        ""
-    };
-    format!(
-        "{}\nDeploys no longer change these values. In Git, the ConfigSet can replace the ConfigMaps. This prints it:\n  {}\n{helm_advice}",
-        lines.join("\n"),
-        input.command("").trim_end()
-    )
 }

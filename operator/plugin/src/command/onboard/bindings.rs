@@ -1,6 +1,7 @@
 //! Plans the `RoleBinding`s of the team, its deployer, the operator and admission. Each is named after its role.
 
 use confman_api::access::Role;
+use confman_api::principal::{Principal, PrincipalKind};
 use confman_translate::cluster_roles::{DEPLOYS_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
 use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
 use kube::api::ObjectMeta;
@@ -27,15 +28,15 @@ pub(super) fn subjects_by_role(input: &Input, needed: &[&str]) -> Vec<(&'static 
     if input.args.approve {
         return Vec::new();
     }
-    let groups = |minimum: Role| {
-        let holders = input.args.groups().filter(move |(role, _)| *role >= minimum);
-        holders.map(|(_, name)| group(name))
+    let members = |minimum: Role| {
+        let holders = input.args.members().filter(move |(role, _)| *role >= minimum);
+        holders.map(|(_, member)| subject(member))
     };
     let operator = service_account(&input.operator_namespace, OPERATOR);
     let team = TEAM_ROLES.map(|(minimum, role)| {
         let deployer = input.args.gitops.as_ref().filter(|_| minimum != Role::Publisher);
         let deployer = deployer.map(|it| service_account(&it.namespace, &it.name));
-        (role, groups(minimum).chain(deployer).collect::<Vec<_>>())
+        (role, members(minimum).chain(deployer).collect::<Vec<_>>())
     });
     let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE].map(|role| {
         let is_needed = needed.contains(&role) || (role != EVICT_ROLE && input.args.binds_roles());
@@ -56,11 +57,17 @@ pub(crate) fn config_map_role_name(config_namespace: &str) -> String {
     format!("confman-configmaps-{config_namespace}")
 }
 
-pub(super) fn group(name: &str) -> Subject {
+/// `member` is a user or a group.
+pub(super) fn subject(member: &Principal) -> Subject {
+    let kind = if member.kind == PrincipalKind::Group {
+        "Group"
+    } else {
+        "User"
+    };
     Subject {
         api_group: Some(RBAC_GROUP.to_owned()),
-        kind: "Group".to_owned(),
-        name: name.to_owned(),
+        kind: kind.to_owned(),
+        name: member.name.clone(),
         namespace: None,
     }
 }
@@ -76,9 +83,9 @@ fn service_account(namespace: &str, name: &str) -> Subject {
 
 /// Returns the binding of `role` with `subjects` added to those that it has.
 pub(super) fn desired(
-    input: &Input,
-    role_kind: &str,
-    role: &str,
+    namespace: &str,
+    binding: &str,
+    (role_kind, role): (&str, &str),
     subjects: Vec<Subject>,
     existing: Option<&RoleBinding>,
 ) -> Result<RoleBinding, Failure> {
@@ -89,7 +96,7 @@ pub(super) fn desired(
     };
     if let Some(RoleRef { kind, name, .. }) = existing.map(|it| &it.role_ref).filter(|it| **it != role_ref) {
         return Err(FailureKind::Rejected.with_message(format!(
-            "RoleBinding {role} binds {kind} {name}, not {role_kind} {role}.\nRecreate it under another name, then run this again"
+            "RoleBinding {binding} binds {kind} {name}, not {role_kind} {role}.\nRecreate it under another name, then run this again"
         )));
     }
     let mut all = existing.and_then(|it| it.subjects.clone()).unwrap_or_default();
@@ -102,8 +109,8 @@ pub(super) fn desired(
     }
     Ok(RoleBinding {
         metadata: ObjectMeta {
-            name: Some(role.to_owned()),
-            namespace: Some(input.namespace.clone()),
+            name: Some(binding.to_owned()),
+            namespace: Some(namespace.to_owned()),
             ..ObjectMeta::default()
         },
         role_ref,

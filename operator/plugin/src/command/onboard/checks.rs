@@ -2,7 +2,7 @@
 
 use confman_api::ids::NamespacePath;
 use confman_api::internal::glob_matches;
-use confman_api::principal::Principal;
+use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE};
 use kube::ResourceExt as _;
 
@@ -18,6 +18,7 @@ use crate::governance::stamp;
 use crate::objects::conditions;
 use crate::objects::delegation::{self, delegated_paths, is_within};
 use crate::objects::json_patch::{JsonPatch, remove_annotation, set_annotation};
+use crate::objects::ownership::root_admins;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
 /// Checks the arguments against the cluster, and returns notes for the user.
@@ -31,10 +32,6 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
             )));
         }
         None if input.args.approve => return Err(not_submitted(input)),
-        None if !input.args.reader && state.ancestors.is_empty() && input.args.groups().next().is_none() => {
-            let message = "name the team's Kubernetes groups with --editors, --reviewers or --admins";
-            return Err(FailureKind::Usage.with_message(message));
-        }
         Some(_) | None => {}
     }
     state
@@ -49,7 +46,7 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
     }
     let notes = state.cluster.as_ref().map(|cluster| check_delegations(input, cluster));
     let mut notes = notes.transpose()?.unwrap_or_default();
-    if state.config_namespace.is_none() && !input.args.has_reviewers() {
+    if state.config_namespace.is_none() && !input.args.has_reviewers() && !input.is_unreviewed {
         notes.push(format!(
             "without --reviewers or --admins, only the reviewers and admins above {path} can approve the team's changes"
         ));
@@ -79,9 +76,10 @@ fn check_groups(input: &Input, cluster: &ConfmanCluster) -> Result<(), Failure> 
             _ => !patterns.iter().any(|pattern| glob_matches(pattern, &subject)),
         }
     };
-    match input.args.groups().find(|(_, group)| is_ignored(group)) {
-        Some((_, group)) => Err(FailureKind::Rejected.with_message(format!(
-            "the cluster ignores the group {group}.\nChoose another, or add a pattern for it to spec.identity.groups of \
+    let groups = input.args.members().filter(|(_, it)| it.kind == PrincipalKind::Group);
+    match groups.map(|(_, it)| it.name.as_str()).find(|group| is_ignored(group)) {
+        Some(group) => Err(FailureKind::Rejected.with_message(format!(
+            "the cluster ignores the group {group}.\nChoose another, name a person as user:NAME, or add a pattern for it to spec.identity.groups of \
              ConfmanCluster {}",
             input.cluster_name
         ))),
@@ -165,7 +163,7 @@ pub(super) fn check_authority(input: &Input, writes: &[Write]) -> Result<(), Fai
         };
         if !input.is_admin_of(&path) {
             return Err(FailureKind::Rejected.with_message(format!(
-                "{} needs an admin of {path}, and {} is none.\nAsk one of spec.rootAdmins of ConfmanCluster {} to run this. \
+                "{} needs an admin of {path}, and {} is none.\nAsk the owner or one of spec.rootAdmins of ConfmanCluster {} to run this. \
                  `{KUBECTL_CONFMAN} whoami` shows your roles",
                 write.target(),
                 input.user.name,
@@ -187,7 +185,7 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
             || state
                 .cluster
                 .as_ref()
-                .is_some_and(|it| author.is_among(&it.spec.root_admins))
+                .is_some_and(|it| author.is_among(&root_admins(it)))
     };
     let author = stamp::unaccepted_author(object);
     let has_trusted_author = author.as_ref().is_some_and(is_trusted);
@@ -212,7 +210,7 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
 /// The second admin must not write what is missing, because nobody approves their own change.
 pub(super) fn not_submitted(input: &Input) -> Failure {
     FailureKind::NotFound.with_message(format!(
-        "the onboarding of {} is not fully submitted.\nAnother root admin must first run this, with the team's groups if \
+        "the onboarding of {} is not fully submitted.\nAnother root admin must first run this, with the team's members if \
          it is new:\n  {}",
         input.args.path,
         input.command("--apply")

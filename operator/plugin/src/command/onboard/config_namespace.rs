@@ -28,12 +28,8 @@ pub(super) fn desired(
         ),
     };
     object.metadata.namespace = Some(input.namespace.clone());
-    for (role, group) in input.args.groups() {
-        grant(
-            object.spec.roles.get_or_insert_default(),
-            role,
-            &Principal::group(group),
-        );
+    for (role, member) in input.args.members() {
+        grant(object.spec.roles.get_or_insert_default(), role, member);
     }
     if let Some(reader) = reader {
         grant(object.spec.roles.get_or_insert_default(), Role::Viewer, reader);

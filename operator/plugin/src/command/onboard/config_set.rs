@@ -1,4 +1,6 @@
 //! Plans the `ConfigSet`. It gains the keys that it lacks, and a value that it has is never changed.
+//!
+//! Every edit requests the whole spec, so one that has drifted is left alone, and new keys go to another.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +25,6 @@ use super::write::{LAST_APPLIED_ANNOTATION, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::files::{LoadedFile, format_message, import_files};
 use crate::objects::json_patch::{JsonPatch, add};
-use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::text::comma_separated;
 
 pub(super) fn desired(
@@ -33,10 +34,20 @@ pub(super) fn desired(
     sources: &Sources<'_>,
     notes: &mut Vec<String>,
 ) -> Result<ConfigSet, Failure> {
-    let mut set = state.config_set.clone().unwrap_or_else(|| empty(input, &input.name));
-    require_own(input, &set)?;
-    let listed = listed_values(&set.spec)?;
+    if let Some(first) = &state.config_set {
+        require_own(input, first)?;
+    }
+    let (mut listed, mut set) = (BTreeMap::new(), empty(input, &input.name));
+    for (stored, _) in state.config_sets().filter(|(it, _)| input.fills(it)) {
+        listed.extend(listed_values(&stored.spec)?);
+        set.clone_from(stored);
+    }
     require_same_values(input, state, sources, &listed)?;
+    if sources.entries.keys().any(|key| !listed.contains_key(*key)) && has_drifted(input, &set)? {
+        let name = unused_name(input, state, &[]);
+        notes.push(drift_note(&set, &name));
+        set = empty(input, &name);
+    }
     let missing = sources.entries.iter().filter(|(key, _)| !listed.contains_key(**key));
     let mut files = Vec::new();
     // Values are copied verbatim. The importer only checks them, since it would strip a byte-order mark.
@@ -74,6 +85,36 @@ pub(super) fn desired(
     Ok(set)
 }
 
+/// Whether a value of `set` was changed elsewhere. The nodes know that before its status does.
+pub(super) fn has_drifted(input: &Input, set: &ConfigSet) -> Result<bool, Failure> {
+    let listed = listed_values(&set.spec)?;
+    let differs = listed
+        .iter()
+        .any(|(key, value)| input.live_digests.get(key).is_some_and(|live| *live != value.digest()));
+    Ok(!drifted_keys(set).is_empty() || (differs && unpublished_author(set).is_none()))
+}
+
+fn drifted_keys(set: &ConfigSet) -> &[String] {
+    set.status.as_ref().map_or(&[][..], |status| &status.drifted_keys)
+}
+
+pub(super) fn drift_note(drifted: &ConfigSet, other: &str) -> String {
+    format!(
+        "values of ConfigSet {} were changed elsewhere. To keep those, the new keys go to ConfigSet {other}",
+        drifted.name_any()
+    )
+}
+
+/// Returns the first of `NAME`, `NAME-2` and so on that is neither stored nor `planned`.
+pub(super) fn unused_name(input: &Input, state: &State, planned: &[String]) -> String {
+    let (mut name, mut number) = (input.name.clone(), 1);
+    while planned.contains(&name) || state.config_sets().any(|(set, _)| set.name_any() == name) {
+        number += 1;
+        name = format!("{}-{number}", input.name);
+    }
+    name
+}
+
 pub(super) fn empty(input: &Input, name: &str) -> ConfigSet {
     let spec = ConfigSetSpec {
         namespace_ref: NamespaceRef {
@@ -105,6 +146,9 @@ pub(super) fn finish(
     undo: Undo,
     notes: &mut Vec<String>,
 ) -> Option<JsonPatch> {
+    if !drifted_keys(set).is_empty() {
+        return None;
+    }
     let has_manifest = is_applied_by_gitops(set) || set.annotations().contains_key(LAST_APPLIED_ANNOTATION);
     let (name, spec, mut operations) = (set.name_any(), &mut set.spec, Vec::new());
     if spec.reason.take_if(|reason| *reason == move_reason(workload)).is_some() {
@@ -158,7 +202,10 @@ fn require_same_values(
     let projected = state.config_maps.get(&input.projection_name());
     let projected = projected.map(adoption::entries).unwrap_or_default();
     let differing = sources.entries.iter().filter_map(|(key, (bytes, map))| {
-        let (other, place) = match listed.get(*key) {
+        let is_current = !state
+            .config_sets()
+            .any(|(set, _)| input.fills(set) && drifted_keys(set).iter().any(|it| it == *key));
+        let (other, place) = match listed.get(*key).filter(|_| is_current) {
             Some(value) => (value.canonical_bytes(), format!("ConfigSet {}", input.name)),
             None => (*projected.get(key)?, input.args.path.to_string()),
         };
@@ -186,16 +233,10 @@ pub(super) fn require_same_live_values(
 
 /// Fails if an edit would also request something else, since every edit requests the whole spec.
 pub(super) fn require_no_other_change(input: &Input, set: &ConfigSet) -> Result<(), Failure> {
-    let (name, Some(status)) = (set.name_any(), &set.status) else {
+    if set.status.is_none() {
         return Ok(());
-    };
-    if !status.drifted_keys.is_empty() {
-        return Err(FailureKind::Rejected.with_message(format!(
-            "adding keys to ConfigSet {name} would also revert these, which were undone or changed elsewhere: {}.\nCopy \
-             their live values into its spec first; `{KUBECTL_CONFMAN} get {}` shows them",
-            comma_separated(status.drifted_keys.iter().map(|key| to_shown(key))), input.name
-        )));
     }
+    let name = set.name_any();
     match unpublished_author(set).filter(|author| !input.user.is_same_user(author)) {
         Some(author) => Err(FailureKind::Rejected.with_message(format!(
             "ConfigSet {name} has an unpublished edit by {author}, and adding keys would request it in your name.\nHave it \

@@ -71,6 +71,11 @@ impl Consumers {
         Ok(consumers)
     }
 
+    /// The approver may list only the kinds among which the first admin has found a sharer.
+    pub(super) fn ignore_forbidden(&mut self) {
+        self.forbidden.clear();
+    }
+
     pub(super) fn add(&mut self, user: User) {
         let has_known_owner = user
             .object

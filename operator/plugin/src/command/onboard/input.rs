@@ -1,11 +1,12 @@
 //! The arguments of `onboard`, and the facts that stay the same during a run.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use confman_api::access::Role;
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Period};
-use confman_api::principal::Principal;
+use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, WorkloadKind};
 use kube::ResourceExt as _;
 
@@ -13,6 +14,9 @@ use crate::client::user::KubernetesUser;
 use crate::objects::delegation::is_within;
 use crate::output::suggestion::shell_quote;
 use crate::request::outcome::TimeoutArgs;
+
+/// Starting a cluster or finishing a rollout takes this many times `--timeout`, which suits an answer of the operator.
+const POD_TIMEOUT_FACTOR: u32 = 30;
 
 /// Arguments of `onboard`.
 #[derive(Clone, Debug, clap::Args)]
@@ -31,8 +35,8 @@ pub(crate) struct Onboard {
     /// moves an adopted workload there.
     #[arg(long, requires = "target", conflicts_with = "reader")]
     pub(super) adopt: bool,
-    /// Keep the `ConfigMap`s in Git: publish what a deploy changes in them, without a review in Confman. Default: ask at a
-    /// terminal if a deployer applies them, and otherwise false.
+    /// Keep the `ConfigMap`s in Git: publish what a deploy changes in them, without a review in Confman. Default: true while
+    /// review is off. Otherwise false, but ask at a terminal if a deployer applies them.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", requires = "adopt", conflicts_with = "reader")]
     pub(super) accept_deploys: Option<bool>,
     /// The program reloads a mounted directory, so a change replaces only its canary, and never a single replica.
@@ -54,15 +58,15 @@ pub(crate) struct Onboard {
     /// With --reader, set up only this container; can be repeated.
     #[arg(long = "container", value_name = "NAME", value_parser = parse_name, requires = "reader")]
     pub(super) containers: Vec<String>,
-    /// Kubernetes group that submits changes; can be repeated.
-    #[arg(long, value_name = "GROUP", value_parser = parse_group)]
-    editors: Vec<String>,
-    /// Kubernetes group that also approves the changes of others; can be repeated.
-    #[arg(long, value_name = "GROUP", value_parser = parse_group)]
-    reviewers: Vec<String>,
-    /// Kubernetes group that also manages roles and workflow; can be repeated.
-    #[arg(long, value_name = "GROUP", value_parser = parse_group)]
-    admins: Vec<String>,
+    /// Who submits changes: user:NAME, group:NAME, or the name of a Kubernetes group; can be repeated.
+    #[arg(long, value_name = "SUBJECT", value_parser = parse_member)]
+    editors: Vec<Principal>,
+    /// Who also approves the changes of others; can be repeated.
+    #[arg(long, value_name = "SUBJECT", value_parser = parse_member)]
+    reviewers: Vec<Principal>,
+    /// Who also manages roles and workflow; can be repeated.
+    #[arg(long, value_name = "SUBJECT", value_parser = parse_member)]
+    admins: Vec<Principal>,
     /// The same as the workload deployment/NAME.
     #[arg(long, value_name = "NAME", value_parser = parse_name, group = "target")]
     deployment: Option<String>,
@@ -84,7 +88,7 @@ pub(crate) struct Onboard {
     /// Make the changes instead of printing them.
     #[arg(long)]
     pub(super) apply: bool,
-    /// As the second admin: review what --apply has submitted, then switch the workload.
+    /// As the second admin: review what --apply has submitted, then switch the workload if you may.
     #[arg(long, conflicts_with_all = ["apply", "editors", "reviewers", "admins"])]
     pub(super) approve: bool,
     #[command(flatten)]
@@ -127,12 +131,16 @@ impl Onboard {
 
     /// The second admin binds nothing, nor does a team that only adds a reader.
     pub(super) fn binds_roles(&self) -> bool {
-        !self.approve && (!self.reader || self.groups().next().is_some())
+        !self.approve && (!self.reader || self.members().next().is_some())
     }
 
     /// Whether the workload gets a change only through new pods.
     pub(super) fn restarts(&self) -> bool {
         self.restart || !self.reader
+    }
+
+    pub(super) fn pod_timeout(&self) -> Duration {
+        self.wait.timeout.saturating_mul(POD_TIMEOUT_FACTOR)
     }
 
     pub(super) fn has_rollout_flag(&self) -> bool {
@@ -145,18 +153,18 @@ impl Onboard {
     }
 
     pub(super) fn has_reviewers(&self) -> bool {
-        self.groups().any(|(role, _)| role >= Role::Publisher)
+        self.members().any(|(role, _)| role >= Role::Publisher)
     }
 
-    /// Returns each of the team's groups with its Confman role, strongest role first.
-    pub(super) fn groups(&self) -> impl Iterator<Item = (Role, &str)> {
+    /// Returns each of the team's users and groups with its Confman role, strongest role first.
+    pub(super) fn members(&self) -> impl Iterator<Item = (Role, &Principal)> {
         let lists = [
             (Role::Admin, &self.admins),
             (Role::Publisher, &self.reviewers),
             (Role::Editor, &self.editors),
         ];
         let lists = lists.into_iter();
-        lists.flat_map(|(role, groups)| groups.iter().map(move |group| (role, group.as_str())))
+        lists.flat_map(|(role, members)| members.iter().map(move |member| (role, member)))
     }
 }
 
@@ -171,6 +179,8 @@ pub(super) struct Input {
     pub(super) cluster_namespace: String,
     pub(super) operator_namespace: String,
     pub(super) user: KubernetesUser,
+    /// Whether review is off and the user is a root admin, so that nothing waits for an approval.
+    pub(super) is_unreviewed: bool,
     /// The paths where the user is an admin.
     pub(super) admin_paths: Vec<NamespacePath>,
     /// The cluster's config namespaces, as far as the user can see them.
@@ -218,7 +228,7 @@ impl Input {
         namespace == self.cluster_namespace && name == self.cluster_name
     }
 
-    /// Whether `set` is one of the team's `ConfigSet`s that an adoption fills: `NAME`, `NAME-2`, and so on.
+    /// Whether `set` is one of the team's `ConfigSet`s that an onboarding fills: `NAME`, `NAME-2`, and so on.
     pub(super) fn fills(&self, set: &ConfigSet) -> bool {
         let name = set.name_any();
         let suffix = name.strip_prefix(&format!("{}-", self.name));
@@ -243,16 +253,20 @@ impl Input {
         projection_name(&self.name)
     }
 
-    /// Returns the command that begins this onboarding with `flag`, which also needs the team's name and groups.
+    /// Returns the command that begins this onboarding with `flag`, which also needs the team's name and members.
     pub(super) fn first_command(&self, flag: &str) -> String {
         let args = &self.args;
         let mut words = Vec::new();
-        for (option, groups) in [
+        for (option, members) in [
             ("editors", &args.editors),
             ("reviewers", &args.reviewers),
             ("admins", &args.admins),
         ] {
-            words.extend(groups.iter().map(|group| format!("--{option} {}", shell_quote(group))));
+            words.extend(
+                members
+                    .iter()
+                    .map(|it| format!("--{option} {}", shell_quote(&member_argument(it)))),
+            );
         }
         words.extend(args.name.iter().map(|name| format!("--name {name}")));
         words.extend(
@@ -344,11 +358,30 @@ fn parse_account(text: &str) -> Result<ServiceAccountName, String> {
     })
 }
 
-fn parse_group(text: &str) -> Result<String, String> {
-    if !Principal::group(text).round_trips() {
-        return Err("a group's name has 1 to 256 bytes and no control characters".to_owned());
+fn parse_member(text: &str) -> Result<Principal, String> {
+    let member = match text.strip_prefix("user:") {
+        Some(name) if name.starts_with("system:") => {
+            return Err("name a person or a group; a machine gets its role in spec.roles".to_owned());
+        }
+        Some(name) => Principal::user(name),
+        None => Principal::group(text.strip_prefix("group:").unwrap_or(text)),
+    };
+    if !member.round_trips() {
+        return Err("a name has 1 to 256 bytes and no control characters".to_owned());
     }
-    Ok(text.to_owned())
+    Ok(member)
+}
+
+/// The inverse of `parse_member`.
+fn member_argument(member: &Principal) -> String {
+    let name = &member.name;
+    if member.kind == PrincipalKind::User {
+        format!("user:{name}")
+    } else if name.contains(':') {
+        format!("group:{name}")
+    } else {
+        name.clone()
+    }
 }
 
 /// Accepts only a DNS subdomain, so that the name is safe in a URL and in a printed command.

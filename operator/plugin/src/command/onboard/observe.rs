@@ -34,6 +34,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::objects::delegation::{self, is_within};
 use crate::objects::installation;
 use crate::objects::json_patch::JsonPatch;
+use crate::objects::ownership::{is_review_off, root_admins};
 use crate::objects::workloads::{is_uninstalled, resource};
 use crate::output::print_notice;
 use crate::output::suggestion::shell_quote;
@@ -58,7 +59,7 @@ pub(super) struct State {
     pub(super) config_set: Option<ConfigSet>,
     /// The request for the last edit of the `ConfigSet`.
     pub(super) request: Option<PublishRequest>,
-    /// With `--adopt`, the other `ConfigSet`s of the Kubernetes namespace. Those that it fills have their last request.
+    /// The other `ConfigSet`s of the Kubernetes namespace. Those that it fills have their last request.
     pub(super) other_sets: Vec<(ConfigSet, Option<PublishRequest>)>,
     pub(super) consumers: Consumers,
     pub(super) pod_admission: PodAdmission,
@@ -96,6 +97,12 @@ impl State {
         first.chain(self.other_sets.iter().map(|(set, request)| (set, request.as_ref())))
     }
 
+    pub(super) fn stored_set(&self, planned: &ConfigSet) -> Option<&ConfigSet> {
+        self.config_sets()
+            .map(|(set, _)| set)
+            .find(|it| it.metadata.name == planned.metadata.name)
+    }
+
     pub(super) fn projections(&self) -> &[Projection] {
         match &self.config_namespace {
             Some(object) => &object.spec.projections,
@@ -109,7 +116,8 @@ impl State {
 
     /// Whether any projection accepts deploys, or is about to.
     pub(super) fn accepts_deploys(&self, input: &Input) -> bool {
-        input.args.accept_deploys == Some(true) || self.projections().iter().any(|it| it.accept_deploys == Some(true))
+        input.args.accept_deploys.unwrap_or(input.is_unreviewed)
+            || self.projections().iter().any(|it| it.accept_deploys == Some(true))
     }
 
     /// Returns the patch that delegates the path, if the cluster is known to need it.
@@ -155,7 +163,8 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let name = choose_name(args, &connection.namespace, &existing_paths)?;
     let owner = Some((connection.namespace.clone(), name.clone()));
     let is_declared = existing_paths.iter().any(|it| it.owner == owner);
-    let is_root_admin = cluster.as_ref().is_ok_and(|it| user.is_among(&it.spec.root_admins));
+    let is_root_admin = cluster.as_ref().is_ok_and(|it| user.is_among(&root_admins(it)));
+    let is_unreviewed = is_root_admin && !args.approve && cluster.as_ref().is_ok_and(is_review_off);
     let mut admin_paths = Vec::from_iter(is_root_admin.then(NamespacePath::root));
     let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));
     let mut permanent_keys = Vec::new();
@@ -190,6 +199,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         cluster_namespace: home.0,
         operator_namespace: operator_namespace(connection, args, &admin_paths).await?,
         user,
+        is_unreviewed,
         admin_paths,
         existing_paths,
         live_digests,
@@ -267,6 +277,9 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     if !input.args.reader {
         state.consumers = Box::pin(Consumers::list(connection)).await?;
     }
+    if input.args.approve {
+        state.consumers.ignore_forbidden();
+    }
     let mut names = BTreeSet::<String>::new();
     if input.args.reader {
         names.extend(state.connection().and_then(|it| it.ca_config_map.clone()));
@@ -278,6 +291,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         if let Some(set) = &state.config_set {
             state.request = Box::pin(find_request(connection, set)).await?;
         }
+        Box::pin(read_other_sets(connection, input, &mut state)).await?;
         state.pod_admission = Box::pin(PodAdmission::read(connection)).await;
         if input.args.adopt {
             Box::pin(read_for_adoption(connection, input, &mut state)).await?;
@@ -287,12 +301,27 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     }
     // Kubernetes does not validate the name of a volume's ConfigMap, and an invalid one must not reach a URL.
     for name in names.into_iter().filter(|name| parse_name(name).is_ok()) {
-        if let Some(found) = connection.find(&name).await? {
+        let found = match connection.find::<ConfigMap>(&name).await {
+            // The approver cannot read the CA, and relies on the status that names it.
+            Err(failure) if input.args.reader && input.args.approve && failure.is_forbidden() => {
+                Some(ConfigMap::default())
+            }
+            other => other?,
+        };
+        if let Some(found) = found {
             state.config_maps.insert(name, found);
         }
     }
     state.origin = Box::pin(Origin::read(connection, input, &state)).await?.map(Box::new);
     Ok(state)
+}
+
+/// Returns the path's published keys that a schema marks as sensitive.
+pub(super) async fn sensitive_keys(connection: &Connection, input: &Input) -> Result<Vec<String>, Failure> {
+    let nodes = NodeConnection::connect(connection, Some(&input.cluster_ref())).await?;
+    let view = Box::pin(EffectiveView::from_nodes(&nodes, input.args.path.clone())).await?;
+    let sensitive = view.values.values().filter(|live| live.sensitive);
+    Ok(sensitive.map(|live| live.key.to_string()).collect())
 }
 
 /// Adding a reader needs no access to `ConfigSet`s, so a refusal is only noted.
@@ -319,6 +348,20 @@ async fn find_request(connection: &Connection, set: &ConfigSet) -> Result<Option
     }
 }
 
+async fn read_other_sets(connection: &Connection, input: &Input, state: &mut State) -> Result<(), Failure> {
+    let mut sets = connection.list::<ConfigSet>().await?;
+    sets.retain(|set| set.name_any() != input.name);
+    for set in sets {
+        let request = if input.fills(&set) {
+            Box::pin(find_request(connection, &set)).await?
+        } else {
+            None
+        };
+        state.other_sets.push((set, request));
+    }
+    Ok(())
+}
+
 async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut State) -> Result<(), Failure> {
     state.ancestors = connection.list().await?;
     state.ancestors.retain(|object| {
@@ -336,16 +379,6 @@ async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut S
         state
             .first_requests
             .retain(|it| it.spec.namespace_ref.name == input.name && it.name_any().starts_with(&prefix));
-    }
-    let mut sets = connection.list::<ConfigSet>().await?;
-    sets.retain(|set| set.name_any() != input.name);
-    for set in sets {
-        let request = if input.fills(&set) {
-            Box::pin(find_request(connection, &set)).await?
-        } else {
-            None
-        };
-        state.other_sets.push((set, request));
     }
     if state.projection(&input.projection_name()).is_some() {
         for map in connection.list::<ConfigMap>().await? {

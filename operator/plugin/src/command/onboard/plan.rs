@@ -1,5 +1,6 @@
 //! What an onboarding still lacks: `planner` computes it, and `print` and `apply` carry it out.
 
+use confman_api::setting_name::FOLDER_SEPARATOR;
 use confman_crds::{Projection, PublishRequest};
 use kube::Resource;
 use serde::Serialize;
@@ -55,6 +56,11 @@ pub(super) struct Plan {
 impl Plan {
     pub(super) fn awaits_values(&self) -> bool {
         !self.awaited_keys.is_empty() || !self.awaited_maps.is_empty()
+    }
+
+    pub(super) fn awaits_key(&self, key: &str) -> bool {
+        let is_in_folder = |folder: &String| key.starts_with(&format!("{folder}{FOLDER_SEPARATOR}"));
+        self.awaited_keys.iter().any(|it| it == key) || self.awaited_maps.iter().any(is_in_folder)
     }
 
     /// Returns the `ConfigMap`s of `adoptions` that accept deploys.

@@ -72,7 +72,7 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     plan.switch
         .extend(switch::patch(input, workload, &sources, &keys, &mut plan.notes)?);
     // A ConfigSet that was deleted after the switch is not created again without values.
-    let has_set = state.config_set.is_some() || !sources.maps.is_empty();
+    let has_set = state.stored_set(&set).is_some() || !sources.maps.is_empty();
     let mut finished_set = set.clone();
     let auto_undo = undo::choose(input, state, &desired, workload, canary, &mut plan.notes);
     if has_set {
@@ -93,7 +93,7 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     let with_rollout = plan_rollout(input, state, workload, canary, auto_undo, &desired, &mut plan)?;
     plan.add_manifest(&desired, &with_rollout);
     if has_set {
-        plan.setup.extend(Write::between(state.config_set.as_ref(), &set));
+        plan.setup.extend(Write::between(state.stored_set(&set), &set));
         plan.add_manifest(&set, &finished_set);
     }
     Ok(plan)
@@ -102,7 +102,7 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
 fn plan_adoption(input: &Input, state: &State, workload: &Workload) -> Result<Plan, Failure> {
     let mut plan = Plan {
         workload: Some(workload.clone()),
-        labels_namespace: !state.pod_admission.is_labelled,
+        labels_namespace: !state.pod_admission.is_labelled && !input.args.approve,
         ..Plan::default()
     };
     // The adoption itself notes why a workload gets no canary.
@@ -132,7 +132,7 @@ fn plan_bindings(input: &Input, state: &State, canary: Canary, plan: &mut Plan) 
             }
             continue;
         }
-        let desired = bindings::desired(input, "ClusterRole", role, subjects, existing)?;
+        let desired = bindings::desired(&input.namespace, role, ("ClusterRole", role), subjects, existing)?;
         plan.setup.extend(Write::between(existing, &desired));
         plan.manifests.push(manifest(&desired));
     }

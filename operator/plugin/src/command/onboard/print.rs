@@ -148,7 +148,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         .as_ref()
         .is_some_and(|it| it.governance_state().pending.is_some());
     let may_be_pending = !is_declared && namespace != cluster_namespace && is_pending;
-    if delegation.is_some() || may_be_pending {
+    if !input.is_unreviewed && (delegation.is_some() || may_be_pending) {
         let approve = format!("kubectl confman -n {cluster_namespace} approve cluster/{cluster}");
         steps.push(("Another root admin approves the delegation:".to_owned(), vec![approve]));
     }
@@ -171,7 +171,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         steps.push((text, plan.repairs.iter().map(JsonPatch::command).collect()));
     }
     steps.extend(deploy_steps(input, plan));
-    if plan.awaits_config_set() {
+    if plan.awaits_config_set() && !input.is_unreviewed {
         let text = format!("A reviewer or another root admin approves the values of ConfigSet {name}:");
         steps.push((text, vec![format!("kubectl confman -n {namespace} approve")]));
     }

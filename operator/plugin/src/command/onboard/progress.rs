@@ -11,8 +11,10 @@ use super::config_set::unpublished_author;
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
+use super::protection;
 use crate::governance::Governed;
 use crate::objects::conditions::{find, find_true};
+use crate::objects::ownership::root_admins;
 use crate::request::{self, status_digest};
 use crate::text::comma_separated;
 
@@ -45,6 +47,20 @@ pub(crate) struct Approval {
 }
 
 pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
+    let step = step_from_status(input, state, plan);
+    if !input.is_unreviewed {
+        return step;
+    }
+    // No second admin will continue, so this run waits for all that ends by itself.
+    match step {
+        Step::Approve(approval) if approval.is_own && !approval.is_for_values => wait_for_operator(&approval.target),
+        Step::Held(why) => Step::Wait(why),
+        Step::Done => protection::obstacle(input, state, plan).map_or(Step::Done, Step::Wait),
+        Step::Approve(_) | Step::Wait(_) | Step::Stalled(_) | Step::Repair | Step::Switch | Step::CleanUp => step,
+    }
+}
+
+fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
     let subject = format!("ConfigNamespace {}", input.name);
     let current = state.config_namespace.as_ref().filter(|object| {
         let status = object.status.as_ref();
@@ -175,11 +191,8 @@ fn delegation_step(input: &Input, cluster: &ConfmanCluster) -> Step {
     if let Some(pending) = governance.pending {
         let is_person = |admin: &&String| admin.starts_with("user:") || admin.starts_with("group:");
         let has_acted = |admin: &&String| **admin == pending.requested_by || pending.approved_by.contains(admin);
-        let others = cluster
-            .spec
-            .root_admins
-            .iter()
-            .filter(|it| is_person(it) && !has_acted(it));
+        let admins = root_admins(cluster);
+        let others = admins.iter().filter(|it| is_person(it) && !has_acted(it));
         let approvers = match others.cloned().collect::<Vec<_>>().join(", ").as_str() {
             "" => "another root admin, but spec.rootAdmins has none".to_owned(),
             others => format!("another root admin ({others})"),

@@ -51,6 +51,7 @@ fn input(line: &str) -> Input {
             name: "ann".to_owned(),
             groups: Vec::new(),
         },
+        is_unreviewed: false,
         admin_paths: vec![NamespacePath::root()],
         existing_paths: Vec::new(),
         live_digests: BTreeMap::new(),
@@ -621,7 +622,10 @@ fn new_keys_do_not_resubmit_an_undone_value_or_the_edit_of_another_user() {
     let input = input("/teams/shop --deployment worker");
     let mut objects = with_second_deployment();
     objects.get("ConfigSet", "shop")["status"] = json!({"driftedKeys": ["ZIP"]});
-    objects.assert_refused(&input, "undone or changed elsewhere: ZIP");
+    assert_eq!(
+        targets(&objects.try_plan(&input).expect("a plan").setup),
+        ["configset/shop-2"]
+    );
 
     for (author, published, is_refused) in [("eve", "old", true), ("eve", "new", false), ("ann", "old", false)] {
         let set = objects.get("ConfigSet", "shop");
@@ -790,7 +794,6 @@ fn path_of_others_and_ignored_groups_are_refused() {
         ),
         ("/teams --editors devs", "/teams/bank is already delegated"),
         ("/teams/shop --editors system:authenticated", "ignores the group"),
-        ("/teams/shop", "--editors, --reviewers or --admins"),
         ("/teams/shop --approve", "not fully submitted"),
     ] {
         objects.assert_refused(&input(line), fragment);
@@ -854,4 +857,18 @@ fn pending_delegation_names_the_other_root_admins() {
         matches!(&step, Step::Approve(it) if it.namespace == "config" && it.is_own && it.description == expected),
         "{step:?}"
     );
+}
+
+#[test]
+fn members_are_users_or_groups() {
+    let flags = "--editors user:eve --editors devs --reviewers group:user:odd";
+    let (line, mut objects) = (format!("/teams/shop {flags}"), Objects::new());
+    objects.write(objects.plan(&line).setup);
+    let roles = json!({"editor": ["user:eve", "group:devs"], "publisher": ["group:user:odd"]});
+    assert_eq!(objects.get("ConfigNamespace", "shop")["spec"]["roles"], roles);
+    assert_eq!(
+        objects.get("RoleBinding", "confman-edit")["subjects"][1]["kind"],
+        "User"
+    );
+    assert!(input(&line).first_command("").contains(flags));
 }

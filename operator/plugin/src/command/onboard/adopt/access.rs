@@ -1,4 +1,4 @@
-//! Lets the team's groups read the adopted `ConfigMap`s, as `import --from-configmap`, `diff -f` and waiting for a deploy do.
+//! Lets the team read the adopted `ConfigMap`s, as `import --from-configmap`, `diff -f` and waiting for a deploy do.
 
 use std::collections::BTreeSet;
 
@@ -16,14 +16,14 @@ use crate::command::onboard::write::{Write, manifest};
 use crate::failure::Failure;
 
 pub(super) fn grant(input: &Input, state: &State, declared: &ConfigNamespace, plan: &mut Plan) -> Result<(), Failure> {
-    let (config_maps, subjects) = (adopted_names(state, plan), team_groups(input, state, declared));
+    let (config_maps, subjects) = (adopted_names(state, plan), team_members(input, state, declared));
     // A rule without names would cover every ConfigMap.
     if !input.args.binds_roles() || config_maps.is_empty() || subjects.is_empty() {
         return Ok(());
     }
     let name = bindings::config_map_role_name(&input.name);
     let existing = state.bindings.iter().find(|it| it.name_any() == name);
-    let binding = bindings::desired(input, "Role", &name, subjects, existing)?;
+    let binding = bindings::desired(&input.namespace, &name, ("Role", &name), subjects, existing)?;
     let role = Role {
         metadata: binding.metadata.clone(),
         rules: Some(vec![PolicyRule {
@@ -53,18 +53,19 @@ fn adopted_names(state: &State, plan: &Plan) -> BTreeSet<String> {
         .collect()
 }
 
-/// The binding of `confman-edit` has the groups of earlier runs, but also those of other teams.
-fn team_groups(input: &Input, state: &State, declared: &ConfigNamespace) -> Vec<Subject> {
+/// The binding of `confman-edit` has the members of earlier runs, but also those of other teams.
+fn team_members(input: &Input, state: &State, declared: &ConfigNamespace) -> Vec<Subject> {
     let inherited = state.ancestors.iter().filter(|_| declared.spec.inherit);
     let roles = inherited.chain([declared]).flat_map(|it| &it.spec.roles);
     let holders: Vec<_> = roles.flat_map(|it| [&it.editor, &it.publisher, &it.admin]).collect();
     let editing = state.bindings.iter().filter(|it| it.name_any() == EDIT_ROLE);
     let subjects = editing.flat_map(|it| it.subjects.iter().flatten());
-    let bound = subjects.filter(|it| it.kind == "Group").map(|it| it.name.as_str());
-    let mut names: BTreeSet<&str> = bound.chain(input.args.groups().map(|(_, name)| name)).collect();
-    names.retain(|name| {
-        let subject = Principal::group(name).to_string();
-        holders.iter().any(|listed| listed.contains(&subject))
+    let bound = subjects.filter_map(|it| match it.kind.as_str() {
+        "Group" => Some(Principal::group(&it.name)),
+        "User" => Some(Principal::user(&it.name)),
+        _ => None,
     });
-    names.into_iter().map(bindings::group).collect()
+    let mut members: BTreeSet<_> = bound.chain(input.args.members().map(|(_, it)| it.clone())).collect();
+    members.retain(|member| holders.iter().any(|listed| listed.contains(&member.to_string())));
+    members.iter().map(bindings::subject).collect()
 }

@@ -36,6 +36,7 @@ pub(super) fn mark_projections(input: &Input, state: &State, plan: &mut Plan) ->
                  ConfigNamespace {}",
                 input.name
             )),
+            None if is_new && input.is_unreviewed => projection.accept_deploys = Some(true),
             None if is_new && state.config_maps.get(&name).is_some_and(has_deployer) => plan.undecided_maps.push(name),
             Some(false) | None => {}
         }

@@ -2,7 +2,8 @@
 //!
 //! 1. The new path gets the origin's projections and `values`, and each `ConfigMap` names it as its next owner.
 //! 2. The origin drops them and the workload. That needs an approval, which is offered only while both paths have the same
-//!    values and no `checks` fail. Until then, deploys and hotfixes go through the origin.
+//!    values and no `checks` fail. Until then, deploys and hotfixes go through the origin. While review is off, the edit
+//!    itself waits that long.
 //! 3. The operator changes the owner of each `ConfigMap` in one write, which keeps its content and its merge base. If that
 //!    content has changed after all, it is held.
 //! 4. The workload opts in to the new path, which gets the origin's stages.
@@ -71,9 +72,19 @@ pub(super) fn extend_plan(
     let declared = declare(input, state, workload, origin, plan)?;
     access::grant(input, state, &declared, plan)?;
     values::copy(input, origin, plan)?;
-    plan.setup
-        .extend(leave(origin, &workload.reference()).map(Write::Patch));
+    if !input.is_unreviewed || can_take_over(state, plan) {
+        plan.setup
+            .extend(leave(origin, &workload.reference()).map(Write::Patch));
+    }
     Ok(())
+}
+
+/// Whether the new path has all the values, and its projections are in effect.
+fn can_take_over(state: &State, plan: &Plan) -> bool {
+    let status = state.config_namespace.as_ref().and_then(|it| it.status.as_ref());
+    plan.setup.is_empty()
+        && plan.awaited_requests.is_empty()
+        && status.is_some_and(|status| plan.adoptions.iter().all(|it| status.projections.contains(it)))
 }
 
 fn declare(

@@ -1,4 +1,5 @@
-//! Plans the `ConfigSet`s of an adoption. The entry `KEY` of `ConfigMap` `X` becomes `X/KEY` in the first that has room.
+//! Plans the `ConfigSet`s of an adoption. The entry `KEY` of `ConfigMap` `X` becomes `X/KEY` in the first that has room
+//! and has not drifted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,6 +30,7 @@ struct Part {
     set: ConfigSet,
     size: Size,
     has_grown: bool,
+    has_drifted: bool,
 }
 
 pub(super) struct Entry {
@@ -57,6 +59,7 @@ pub(super) fn desired(
             parts.push(Part {
                 set: set.clone(),
                 size: Size::of_spec(&set.spec)?,
+                has_drifted: config_set::has_drifted(input, set)?,
                 has_grown: false,
             });
         }
@@ -64,7 +67,10 @@ pub(super) fn desired(
     for map in maps {
         require_same_folder(input, map, &listed)?;
         for entry in missing_entries(input, map, &listed, notes)? {
-            if let Some(part) = parts.iter_mut().find(|part| part.size.plus(entry.size).fits()) {
+            if let Some(part) = parts
+                .iter_mut()
+                .find(|part| !part.has_drifted && part.size.plus(entry.size).fits())
+            {
                 part.insert(entry);
             } else {
                 let mut part = new_part(input, state, &parts, notes);
@@ -119,14 +125,11 @@ impl Part {
 }
 
 fn new_part(input: &Input, state: &State, parts: &[Part], notes: &mut Vec<String>) -> Part {
-    let mut taken: BTreeSet<_> = state.config_sets().map(|(set, _)| set.name_any()).collect();
-    taken.extend(parts.iter().map(|part| part.set.name_any()));
-    let (mut name, mut number) = (input.name.clone(), 1);
-    while taken.contains(&name) {
-        number += 1;
-        name = format!("{}-{number}", input.name);
-    }
-    if number > 1 {
+    let planned: Vec<_> = parts.iter().map(|part| part.set.name_any()).collect();
+    let name = config_set::unused_name(input, state, &planned);
+    if let Some(drifted) = parts.last().filter(|part| part.has_drifted) {
+        notes.push(config_set::drift_note(&drifted.set, &name));
+    } else if name != input.name {
         notes.push(format!(
             "the values do not fit into one ConfigSet, so some go to {name}, which needs its own approval"
         ));
@@ -134,6 +137,7 @@ fn new_part(input: &Input, state: &State, parts: &[Part], notes: &mut Vec<String
     Part {
         set: config_set::empty(input, &name),
         size: Size::default(),
+        has_drifted: false,
         has_grown: false,
     }
 }

@@ -104,3 +104,13 @@ fn only_pods_of_unknown_controllers_are_named() {
     }
     objects.assert_noted(ADOPT, "env is used by Deployment web, Pod clone-1\n");
 }
+
+#[test]
+fn owner_accepts_deploys_unless_told_otherwise() {
+    for (flag, count) in [("", 2), (" --accept-deploys=false", 0)] {
+        let mut owner = input(&format!("/teams/shop web --adopt{flag}"));
+        owner.is_unreviewed = true;
+        let plan = at_version_7().try_plan(&owner).expect("a plan");
+        assert_eq!((plan.deployed_maps().len(), plan.undecided_maps.len()), (count, 0));
+    }
+}
