@@ -106,6 +106,7 @@ async fn review_is_turned_on_once_and_the_new_admin_can_approve() {
         "demo-root-admins-reviewer created",
         "Review is on.",
         "No ConfigMap accepts deploys",
+        r#"admins: ["dan"]"#,
     ];
     as_owner(terminal, enable, 0, &shown);
     assert!(!as_owner(terminal, enable, 0, &["Review is on."]).contains("rolebinding/"));

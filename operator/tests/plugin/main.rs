@@ -7,6 +7,7 @@ mod cluster;
 mod config_sets;
 mod contexts;
 mod dry_runs;
+mod enable_review;
 mod encryption_keys;
 mod erasing;
 mod failures;

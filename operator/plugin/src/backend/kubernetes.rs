@@ -7,7 +7,7 @@ use confman_api::internal::{Operation, Rejection};
 use confman_api::namespace::Channel;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::value::ValueType;
-use confman_crds::PublishRequest;
+use confman_crds::{PublishRequest, PublishRequestStatus};
 use kube::ResourceExt as _;
 use kube::api::PostParams;
 
@@ -17,12 +17,13 @@ use crate::change::value::RequestArgs;
 use crate::client::connection::Connection;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::{print_notice, warnings};
 use crate::request::difference::status_effective_lines;
 use crate::request::outcome::{self, WaitArgs, WaitOutcome, WaitUntil};
 use crate::request::view::is_already_live;
 use crate::request::{
-    delivery, is_duplicate, is_final, is_submission_rejected, pending_message, print_effective_changes,
+    delivery, hold_reason, is_duplicate, is_final, is_submission_rejected, pending_message, print_effective_changes,
 };
 
 /// How long to wait for the cluster to accept or reject a new request.
@@ -200,11 +201,27 @@ async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<Wait
     outcome::wait_for_request(connection, name, Some(ACCEPT_TIMEOUT), |object| {
         let waiting = || {
             let status = object.status.as_ref().filter(|status| status.digest.is_some())?;
+            if status.required_approvals == Some(0) {
+                return Some(Ok(describe_unreviewed(object, status)));
+            }
             Some(Ok(pending_message(name, status)))
         };
         outcome::final_outcome(object).or_else(waiting)
     })
     .await
+}
+
+/// Says why a request that needs no review is still open.
+fn describe_unreviewed(object: &PublishRequest, status: &PublishRequestStatus) -> String {
+    let waiting = outcome::progress_message(object);
+    match outcome::standby_message(object) {
+        Some(available) => available,
+        None if hold_reason(status).is_some() => waiting,
+        None => format!(
+            "{waiting}. Where publishing is manual: {KUBECTL_CONFMAN} publish {}",
+            object.name_any()
+        ),
+    }
 }
 
 /// Deletes request `name` if the cluster rejected its submission. Otherwise the operator would keep retrying, and the

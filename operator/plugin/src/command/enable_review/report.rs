@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use confman_api::principal::Principal;
+use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -38,12 +38,24 @@ pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace
     );
     if cluster.spec.owner.is_some() {
         parts.push(format!(
-            "So that a rebuilt cluster has review on too, commit this beside cluster.owner in the Helm values (without Helm, \
-             in the ConfmanCluster's spec):\n  cluster:\n    spec:\n      rootAdmins: {}\n",
-            json!(cluster.spec.root_admins)
+            "So that a rebuilt or restored cluster has review on too, commit this beside cluster.owner in the Helm values (without Helm, \
+             commit spec.rootAdmins):\n  cluster:\n    {}\n",
+            helm_value(&cluster.spec.root_admins)
         ));
     }
     sanitize(&parts.join("\n"))
+}
+
+/// Keeps the order, since Helm reports a conflict unless it renders the same list. `cluster.admins` takes only users.
+fn helm_value(root_admins: &[String]) -> String {
+    let names = root_admins.iter().map(|subject| {
+        let admin = Principal::parse(subject).ok()?;
+        (admin.kind == PrincipalKind::User && admin.realm == KUBERNETES_REALM).then_some(admin.name)
+    });
+    match names.collect::<Option<Vec<_>>>() {
+        Some(names) => format!("admins: {}", json!(names)),
+        None => format!("spec: {{rootAdmins: {}}}", json!(root_admins)),
+    }
 }
 
 /// Names each `ConfigMap` that accepts deploys, with the command that stops that.
