@@ -35,9 +35,24 @@ export function capitalized(text: string): string {
   return text.replace(/^./, (letter) => letter.toUpperCase());
 }
 
-/** The ID of a request from Kubernetes is a UID, of which the first group is enough to recognise it. */
-export function shortId(id: string): string {
-  return id.startsWith("pr-") ? id : id.slice(0, 8);
+export const OPERATOR = "user:system:confman-courier";
+
+/** A user keeps the prefix `user:` if the name alone would pass for someone else. */
+export function shownPrincipal(principal: string): string {
+  if (principal === OPERATOR) return "the operator";
+  return principal.replace(/^user:(?!group:|key:|serviceaccount:|\s*the\s+operator)/i, "");
+}
+
+/** Alternates text and what stood between backticks, starting with text. */
+export function splitCode(text: string): string[] {
+  return text.split(/`([^`\n]+)`/);
+}
+
+/** Leaves out the end of `message` if that repeats `cause`, even if it was cut short. */
+export function withoutCause(message: string, cause: string | undefined): string {
+  const repeats = (rest: string): boolean => cause?.startsWith(rest.replace(/(…|\.{3})$/, "")) === true;
+  const colon = [...message.matchAll(/: /g)].find(({ index }) => repeats(message.slice(index + 2)));
+  return message.slice(0, colon?.index);
 }
 
 /** Hosts are ASCII and have no user name, so that a link goes where it appears to. */

@@ -1,3 +1,4 @@
+import type { PublishRequest } from "./api/types";
 import { isErasure } from "./erasure";
 import { shownKey } from "./keys";
 import { capitalized, count } from "./text";
@@ -39,4 +40,13 @@ export function titleOf(request: Summary, maxLength = MAX_TITLE): string {
   const line = Array.from(isErasure(request) ? capitalized(first) : first);
   if (line.length === 0) return subjectOf(request);
   return line.slice(0, maxLength).join("") + (line.length > maxLength ? "…" : "");
+}
+
+export function requestName({ id, object }: Pick<PublishRequest, "id" | "object">): string {
+  return object?.name ?? id;
+}
+
+/** The stored comment has the request's ID, where the nodes' messages have its name. */
+export function undoCause(request: PublishRequest): string | undefined {
+  return request.undone?.comment?.replaceAll(request.id, requestName(request));
 }

@@ -1,8 +1,9 @@
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 
-import { purgeObstacles } from "../erasure";
+import { describeTarget, purgeObstacles } from "../erasure";
 import { readAudit } from "./audit";
 import { api, dataOf, hasStatus } from "./client";
+import { requestNameQuery } from "./queries";
 import type { ErasureTarget, PublishRequest, Schemas } from "./types";
 import { once } from "./writes";
 
@@ -58,4 +59,11 @@ export function usePurgeObstacles(endId: string | undefined): UseQueryResult<str
 
 export function requestErasure(erasure: Erasure): Promise<ErasurePlan> {
   return once(erasure, (key) => post(erasure, false, key));
+}
+
+/** Describes the target, with the name of its request in place of the ID. */
+export function useTargetDescription(target: ErasureTarget): string {
+  const id = "requestId" in target ? target.requestId : "";
+  const name = useQuery({ ...requestNameQuery(id), enabled: id !== "" }).data;
+  return describeTarget(name && "requestId" in target ? { ...target, requestId: name } : target);
 }

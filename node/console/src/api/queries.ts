@@ -13,6 +13,7 @@ import { onSessionChange } from "../auth/session";
 import { storedKey } from "../keys";
 import { keyTarget, namespaceTarget } from "../paths";
 import { isOnStandby } from "../terms";
+import { requestName } from "../title";
 import { type Content, contentOf } from "../values";
 import { api, dataOf, fresh, hasStatus, isRefusal, send } from "./client";
 import { deliveriesInterval, namespacesInterval, requestInterval } from "./polling";
@@ -136,6 +137,15 @@ export async function readRequest(id: string): Promise<PublishRequest> {
 
 export function requestQuery(id: string): QueryExecuteOptions<PublishRequest> {
   return { queryKey: ["workflow", "request", id], queryFn: () => readRequest(id) };
+}
+
+/** A name never changes. IDs that the nodes made belong to no object, and are names themselves. */
+export function requestNameQuery(id: string): QueryExecuteOptions<string> {
+  return {
+    queryKey: ["request-name", id],
+    staleTime: Infinity,
+    queryFn: async () => (/^(pr|write)-/.test(id) ? id : requestName(await readRequest(id))),
+  };
 }
 
 export function useRequest(id: string): UseQueryResult<PublishRequest> {

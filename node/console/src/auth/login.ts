@@ -36,6 +36,17 @@ export function useIsAdmin(namespace: Namespace | undefined): boolean {
   return namespace !== undefined && hasRole(me, namespace, "admin");
 }
 
+/** While review is off, a root admin's governance changes need no approval. They have no dry run that would tell. */
+export function useGovernsAlone(): boolean {
+  const { clusterOwner, roles } = useLogin().me;
+  return Boolean(clusterOwner) && roles.some(({ role, namespace }) => role === "admin" && namespace === "/");
+}
+
+/** Ends a sentence whose subject is a change that loosens governance. */
+export function useLooseningEffect(): string {
+  return useGovernsAlone() ? "applies at once, as review is off" : "needs another admin's approval";
+}
+
 /** Why this login cannot make the changes that need a role. Undefined if it can, or if only the node can tell. */
 export function useRefusal(path: string, needed: Role): string | undefined {
   const { me } = useLogin();

@@ -25,7 +25,7 @@ export function FreezeNotice({ namespace: path }: { namespace: string }): ReactN
       }
     >
       {freeze.reason && <Prose text={freeze.reason} />}
-      <p>During a freeze, approved requests wait and direct writes are refused. Undo still works.</p>
+      <p>During a freeze, requests wait and direct writes are refused. Undo still works.</p>
     </Notice>
   );
 }

@@ -1,6 +1,7 @@
 import { CpuIcon, KeyIcon, PeopleIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 
+import { OPERATOR, shownPrincipal } from "../text";
 import { Visible } from "./Visible";
 
 const ICONS = new Map([
@@ -10,7 +11,7 @@ const ICONS = new Map([
 ]);
 
 export function Avatar({ principal }: { principal: string }): ReactNode {
-  const Icon = ICONS.get(principal.split(":")[0] ?? "");
+  const Icon = principal === OPERATOR ? CpuIcon : ICONS.get(principal.split(":")[0] ?? "");
   const name = principal.split(/[:/]/).at(-1) ?? "";
   const hue = Array.from(name).reduce((sum, letter) => (sum * 47 + letter.charCodeAt(0)) % 360, 0);
   return (
@@ -26,7 +27,7 @@ export function Principal({ name, avatar = false }: { name: string; avatar?: boo
     <span className="principal" title={name}>
       {avatar && <Avatar principal={name} />}
       <bdi>
-        <Visible text={name.replace(/^user:(?!group:|key:|serviceaccount:)/, "")} />
+        <Visible text={shownPrincipal(name)} />
       </bdi>
     </span>
   );

@@ -14,6 +14,7 @@ import type { ReactNode } from "react";
 
 import type { PublishRequest } from "../api/types";
 import { isOnStandby } from "../terms";
+import { type Approvals, isUnreviewed } from "../unreviewed";
 
 interface Look {
   label: string;
@@ -35,10 +36,11 @@ const DERIVED: Record<string, Look> = {
   Undone: { label: "Undone", tone: "warning", icon: UndoIcon },
   Outdated: { label: "Outdated", tone: "warning", icon: AlertIcon },
   Standby: { label: "On standby", tone: "info", icon: ZapIcon },
+  Waiting: { label: "Waiting", tone: "info", icon: ClockIcon },
   Scheduled: { label: "Scheduled", tone: "info", icon: ClockIcon },
 };
 
-interface Status {
+interface Status extends Approvals {
   state: string;
   undone?: unknown;
   outdated?: unknown;
@@ -46,11 +48,14 @@ interface Status {
   waiting?: { reason: string } | null;
 }
 
-export function displayState({ state, undone, outdated, waiting, temporary }: Status): string {
+export function displayState(request: Status): string {
+  const { state, undone, outdated, waiting, temporary } = request;
   if (undone) return "Undone";
   if (outdated) return "Outdated";
   if (isOnStandby({ state, temporary })) return "Standby";
-  return state === "Approved" && waiting?.reason === "Scheduled" ? "Scheduled" : state;
+  if (state !== "Approved") return state;
+  if (waiting?.reason === "Scheduled") return "Scheduled";
+  return isUnreviewed(request) ? "Waiting" : state;
 }
 
 export function lookOf(state: string): Look {

@@ -6,12 +6,13 @@ import { useLocation } from "wouter";
 import { isRefusal } from "../api/client";
 import { withDrafts } from "../api/drafts";
 import { queryClient, useNamespace } from "../api/queries";
-import type { Namespace, PublishRequest, Submission } from "../api/types";
+import type { Namespace, PublishRequest, Schemas, Submission } from "../api/types";
 import { submit } from "../api/writes";
-import { useLogin } from "../auth/login";
+import { useLogin, useRefusal } from "../auth/login";
 import { kubectlSubmit, shellCommand } from "../commands";
 import { termsOf, type TermsInput } from "../terms";
 import { count } from "../text";
+import { PUBLISH_NOW, unreviewedOutcome } from "../unreviewed";
 import { urls } from "../urls";
 import { CodeBlock } from "./CodeBlock";
 import { Consequences, Impact } from "./consequences";
@@ -53,6 +54,8 @@ export function SubmitForm(props: Props): ReactNode {
   const { config, me } = useLogin();
   const [, navigate] = useLocation();
   const namespace = useNamespace(props.namespace);
+  const workflow = namespace?.effective?.workflow;
+  const isPublisher = !useRefusal(props.namespace, "publisher");
   const isChecking =
     submission !== undefined && (props.isBehind === true || dryRun.isPending || dryRun.isPlaceholderData);
   const checked = submission && !isChecking && !dryRun.error ? dryRun.data : undefined;
@@ -71,10 +74,15 @@ export function SubmitForm(props: Props): ReactNode {
       void queryClient.invalidateQueries({ queryKey: ["workflow"] });
       navigate(urls.request(request.id));
       props.onSubmitted?.(sent, request);
+      if (request.state === "Published")
+        void queryClient.invalidateQueries({ queryKey: ["values"], refetchType: "none" });
     },
   });
 
   const shown = submission && !dryRun.error ? dryRun.data : undefined;
+  // Only a disabled button shows this guess.
+  const expected = isPublisher && workflow?.minApprovers === 0 ? PUBLISH_NOW : undefined;
+  const unreviewed = shown ? unreviewedOutcome(shown, workflow) : expected;
   return (
     <form
       className="stack"
@@ -85,14 +93,14 @@ export function SubmitForm(props: Props): ReactNode {
     >
       <Textarea
         label="Reason"
-        placeholder="Tell the reviewers why"
+        placeholder={unreviewed ? "Say why, for the history" : "Tell the reviewers why"}
         rows={3}
         resize="vertical"
         value={reason}
         onChange={(event) => props.onReasonChange(event.target.value)}
       />
       {note && (
-        <Notice tone="warning" title="Reviewers will also read this">
+        <Notice tone="warning" title={unreviewed ? "This is added to the reason" : "Reviewers will also read this"}>
           <Prose text={note} />
         </Notice>
       )}
@@ -104,7 +112,7 @@ export function SubmitForm(props: Props): ReactNode {
         <ClosedChannel {...props} reason={fullReason} owner={namespace} checked={checked} />
       ) : (
         <Button type="submit" className="go" disabled={!checked || changesNothing} loading={send.isPending}>
-          Submit for review
+          {unreviewed?.button ?? "Submit for review"}
         </Button>
       )}
       <p className="muted small row" role="status">
@@ -116,11 +124,15 @@ export function SubmitForm(props: Props): ReactNode {
         {changesNothing && "These values are live already."}
         {checked?.review &&
           !changesNothing &&
-          `${verdictOf(checked)} It needs ${checked.review.unmetRules?.length ? "at least " : ""}${count(checked.review.approvalsMissing ?? checked.review.approvalsNeeded, "approval")}.`}
+          `${verdictOf(checked)} ${unreviewed?.effect ?? approvalsOf(checked.review)}`}
       </p>
       {shown?.review?.impact && <Impact namespace={props.namespace} impact={shown.review.impact} />}
     </form>
   );
+}
+
+function approvalsOf(review: Schemas["ReviewView"]): string {
+  return `It needs ${review.unmetRules?.length ? "at least " : ""}${count(review.approvalsMissing ?? review.approvalsNeeded, "approval")}.`;
 }
 
 function verdictOf({ warnings }: PublishRequest): string {

@@ -91,7 +91,7 @@ function Fields({ namespace, value, onChange }: Props): ReactNode {
       />
       <TextInput
         label="Standby name"
-        description="Approval then publishes nothing: any reviewer can activate it later, alone."
+        description="Nothing is published then: any reviewer can activate it later, alone."
         placeholder="Such as payments-off"
         autoComplete="off"
         value={value.standby ?? ""}

@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 
 import { shownKey } from "../keys";
-import { hexOf, INVISIBLE } from "../text";
+import { hexOf, INVISIBLE, splitCode } from "../text";
 
 /** Users' text, with invisible and bidirectional control characters replaced by their code points. */
 export function Visible({ text }: { text: string }): ReactNode {
@@ -34,6 +34,13 @@ export function Name({ text }: { text: string }): ReactNode {
     <code>
       <Visible text={text} />
     </code>
+  );
+}
+
+/** A message of the nodes or the operator, which put commands and a pod's output between backticks. */
+export function Message({ text }: { text: string }): ReactNode {
+  return splitCode(text).map((part, index) =>
+    index % 2 === 0 ? <Visible key={index} text={part} /> : <Name key={index} text={part} />,
   );
 }
 

@@ -1,14 +1,13 @@
 // What submitter and reviewers should know about a request besides its diff.
 import { type ReactNode, useState } from "react";
-import { Link } from "wouter";
 
 import { useNamespace } from "../api/queries";
 import type { PublishRequest, Schemas, Warning } from "../api/types";
 import { requestedChanges } from "../diff/changes";
-import { capitalized, count, shortId } from "../text";
-import { urls } from "../urls";
+import { capitalized, count } from "../text";
 import { ApproverRule } from "./ApproverRule";
 import { Label, NamespaceLink } from "./page";
+import { RequestLink } from "./RequestLink";
 import { ShowMore } from "./ShowMore";
 import { Notice } from "./states";
 import { KeyName, Name, Visible } from "./Visible";
@@ -55,9 +54,7 @@ function OtherValues({ request: { review } }: { request: PublishRequest }): Reac
         {notes.slice(0, shown).map(({ key, requestId, message }, index) => (
           <li key={index}>
             <KeyName name={key} /> <Visible text={message} />{" "}
-            {requestId && !requestId.startsWith("write-") && (
-              <Link href={urls.request(requestId)}>See {shortId(requestId)}</Link>
-            )}
+            {requestId && !requestId.startsWith("write-") && <RequestLink id={requestId} prefix="See" />}
           </li>
         ))}
       </ul>

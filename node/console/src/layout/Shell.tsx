@@ -12,6 +12,7 @@ import { Avatar, Principal } from "../components/Principal";
 import { Name, Visible } from "../components/Visible";
 import logo from "../logo.svg";
 import { BASE } from "../urls";
+import { ReviewOff } from "./ReviewOff";
 import { SECTIONS, SHORTCUTS, useShortcuts } from "./shortcuts";
 
 export function Shell({ children }: { children: ReactNode }): ReactNode {
@@ -55,6 +56,7 @@ export function Shell({ children }: { children: ReactNode }): ReactNode {
         </div>
       </header>
       <main id="main" className="page" ref={main} tabIndex={-1}>
+        <ReviewOff />
         {children}
       </main>
       <Modal opened={isHelpOpen} onClose={help.close} title="Keyboard shortcuts">

@@ -4,7 +4,7 @@ import type { ReactNode } from "react";
 import type { Schemas } from "../api/types";
 import { Principal } from "../components/Principal";
 import { Time } from "../components/Time";
-import { Visible } from "../components/Visible";
+import { Message, Visible } from "../components/Visible";
 
 const MAX_QUOTE = 200;
 const KINDS: Record<string, { what: string; next: string } | undefined> = {
@@ -38,10 +38,7 @@ export function Attention({ attention: { kind, by, at, text } }: { attention: Sc
       )}
       {quote ? (
         <>
-          :{" "}
-          <q>
-            <Visible text={quote} />
-          </q>
+          : <q>{kind === "undone" || kind === "rolloutFailed" ? <Message text={quote} /> : <Visible text={quote} />}</q>
         </>
       ) : (
         "."

@@ -14,15 +14,16 @@ import { CodeBlock } from "../components/CodeBlock";
 import { DataTable, Label, NamespaceLink, NamespaceSelect, PageHeader } from "../components/page";
 import { Principal } from "../components/Principal";
 import { PullRequestLink } from "../components/PullRequestLink";
+import { RequestLink } from "../components/RequestLink";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
 import { Moment } from "../components/Time";
-import { KeyText, Visible } from "../components/Visible";
+import { KeyText, Message, Visible } from "../components/Visible";
 import { settingsSummary } from "../diff/settings";
 import { SettingsChanges } from "../diff/SettingsChanges";
 import { download, exportName, toCsv } from "../download";
 import { keyParameter, shownKey } from "../keys";
 import { isWithin, namespaceTarget } from "../paths";
-import { count, localTime } from "../text";
+import { count, localTime, OPERATOR } from "../text";
 import { plainLoosening } from "../title";
 import { setQuery, urls, useQueryParameters } from "../urls";
 
@@ -291,7 +292,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
       </td>
       <td className="wide">
         <div className="row">
-          {workflow && <Link href={urls.request(workflow.requestId)}>{workflow.requestId.slice(0, 13)}</Link>}
+          {workflow && <RequestLink id={workflow.requestId} />}
           {change?.newVersion != null && <span className="muted">version {change.newVersion}</span>}
           {detail?.kind === "erasure.started" && <span>started the erasure</span>}
           {pull && (
@@ -301,9 +302,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
             </span>
           )}
           {comment && (
-            <span>
-              <Visible text={comment} />
-            </span>
+            <span>{actor.principal === OPERATOR ? <Message text={comment} /> : <Visible text={comment} />}</span>
           )}
         </div>
         {event.settings &&

@@ -18,6 +18,7 @@ import { Prose } from "../components/Prose";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
 import { Time } from "../components/Time";
 import { ValueSummary } from "../components/ValueSummary";
+import { Visible } from "../components/Visible";
 import { ChangeList } from "../diff/ChangeList";
 import { ProposeDialog } from "../diff/ProposeDialog";
 import { keyParameter, shownKey } from "../keys";
@@ -178,7 +179,7 @@ function VersionRow({ version, refusal, onRollBack, children }: RowProps): React
             <ValueSummary value={version} />
           </span>
         </div>
-        {reason && <Prose text={reason} />}
+        {reason && <Prose text={reason} by={author ?? publishedBy} />}
         <div className="muted small">
           {author ? (
             <>
@@ -196,8 +197,15 @@ function VersionRow({ version, refusal, onRollBack, children }: RowProps): React
               · published by <Principal name={publishedBy} />
             </>
           )}
-          {" · "}
-          {requestId ? <Link href={urls.request(requestId)}>request</Link> : "without review"}
+          {(!requestId || approvers.length === 0) && " · without review"}
+          {requestId && (
+            <>
+              {" · "}
+              <Link href={urls.request(requestId)}>
+                <Visible text={version.requestName ?? requestId} />
+              </Link>
+            </>
+          )}
         </div>
       </div>
       <div className="row end">

@@ -55,7 +55,8 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
   await page.getByRole("dialog").getByLabel("Reason").fill("It crashes");
   await button(page, "Undo now").click();
   await expectState(page, "Undone");
-  await expect(region(page, "Timeline")).toContainText(/undid revision 2.*It crashes/);
+  await expect(region(page, "Timeline")).toContainText("undid revision 2");
+  await expect(page.getByRole("status").filter({ hasText: "Undone by" })).toContainText("It crashes");
   expect(await node.values("/terms")).toEqual({ limit: 5 });
   await visit(page, "/browse/terms");
   await expect(page.getByText("/terms is frozen until the freeze is lifted")).toBeVisible();

@@ -11,6 +11,7 @@ import { takeSide } from "../../diff/markers";
 import { Proposal } from "../../diff/ProposeDialog";
 import { type FilesProps, Resolution } from "../../diff/Resolution";
 import { shownKey } from "../../keys";
+import { requestName } from "../../title";
 
 interface Props {
   request: PublishRequest;
@@ -28,7 +29,7 @@ export function RevertProposal({ request, namespace, urgent }: Props): ReactNode
     setEditing(undefined);
   };
   if (editing) return <Resolution kind="revert" files={editing} onChange={setEditing} onResolve={resolve} />;
-  const reason = `Revert ${request.object?.name ?? request.id}`;
+  const reason = `Revert ${requestName(request)}`;
   return (
     <Proposal
       submission={{ namespace, reverts: request.id, reason, urgent, resolved }}

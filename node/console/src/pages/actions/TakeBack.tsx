@@ -12,7 +12,7 @@ import { useLogin } from "../../auth/login";
 import { GuardedButton } from "../../components/GuardedButton";
 import { Notice, Pending } from "../../components/states";
 import { Name, Visible } from "../../components/Visible";
-import { shortId } from "../../text";
+import { requestName } from "../../title";
 import { refusalFor, Refused } from "../request/decision";
 import { RequestValues } from "../request/RequestValues";
 import { ActionForm, Effect } from "./ActionForm";
@@ -47,7 +47,7 @@ interface DialogProps {
 export function TakeBackDialog({ id, only, onClose }: DialogProps & { id: string }): ReactNode {
   const query = useQuery(requestQuery(id));
   const isReread = useIsReread(query);
-  const title = `Take back ${query.data?.object?.name ?? shortId(id)}?`;
+  const title = `Take back ${query.data ? requestName(query.data) : "this request"}?`;
   return (
     <Modal opened size={720} onClose={onClose} title={<Visible text={title} />}>
       {isReread && query.data ? <Ways request={query.data} only={only} onClose={onClose} /> : <Pending query={query} />}
@@ -79,7 +79,9 @@ function Ways({ request, only, onClose }: DialogProps & { request: PublishReques
           {chosen ? (
             <Effect action={chosen} />
           ) : (
-            <Notice tone="warning">No quicker way is open to this login. This is what a revert would come to.</Notice>
+            <Notice tone="warning">
+              You cannot undo or abort this change. To revert it, submit the new request below.
+            </Notice>
           )}
           {namespace !== request.namespace && (
             <p>

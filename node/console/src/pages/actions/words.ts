@@ -41,5 +41,6 @@ export function wordsOf({ action, needs }: Action): Words {
 export function whoIsNeeded({ needs, approvals }: Pick<Action, "needs" | "approvals">): string {
   if (needs === "nobody") return "Nobody else is needed.";
   if (needs === "secondPublisher") return "A second reviewer must do the same.";
+  if (approvals === 0) return "It needs no approval.";
   return approvals ? `It needs at least ${count(approvals, "approval")}.` : "Others must agree.";
 }

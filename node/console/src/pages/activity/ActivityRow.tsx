@@ -9,14 +9,14 @@ import { Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
 import { Moment, Time } from "../../components/Time";
-import { KeyName, Visible } from "../../components/Visible";
+import { KeyName, Message, Visible } from "../../components/Visible";
 import { SettingsChanges } from "../../diff/SettingsChanges";
 import { isWithin, namespaceTarget } from "../../paths";
 import { capitalized, count } from "../../text";
 import { plainLoosening } from "../../title";
 import { urls } from "../../urls";
 import { ChangedKeys } from "./ChangedKeys";
-import { type Activity, changesValues, kindOf, rolloutStepOf } from "./changes";
+import { type Activity, changesValues, kindOf, publishesRequest, rolloutStepOf } from "./changes";
 import { RevertButton } from "./RevertButton";
 
 interface Props {
@@ -31,7 +31,7 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
   const { namespace, time, author, approvers, reason, request, keys, settings, delivery } = change;
   const [kind, tone] = kindOf(change);
   const rolloutStep = rolloutStepOf(change);
-  const isPublished = change.action === "config.published";
+  const isPublished = publishesRequest(change);
   const replaced = keys.filter((key) => key.replaced).length;
   const isCurrent = delivery && delivery.state !== "Replaced" && delivery.state !== "Ended";
   // A later version of a file may still have the lines of this change.
@@ -55,6 +55,7 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
       </div>
       {reason && (
         <Prose
+          by={author}
           text={changesValues(change) ? reason : rolloutStep ? capitalized(rolloutStep) : plainLoosening(reason)}
         />
       )}
@@ -82,7 +83,7 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
       )}
       {isCurrent && delivery.state !== "Delivered" && (
         <p className="small prose">
-          <Visible text={capitalized(delivery.message)} />
+          <Message text={capitalized(delivery.message)} />
           {delivery.rollout && (
             <>
               {" · "}

@@ -16,20 +16,22 @@ import { isWithin } from "../../paths";
 import { urls } from "../../urls";
 import { fileText } from "../../values";
 import { TakeBack } from "../actions/TakeBack";
-import { type Activity, inverseOf } from "./changes";
+import { type Activity, inverseOf, publishesRequest } from "./changes";
 import { RestorePreview } from "./RestoreDialog";
 
 /** Whether some of the change is left to take back, and it is no undo. Nodes revert a request line by line. */
-function stands({ action, request, keys, delivery }: Activity): boolean {
-  if (request && action !== "config.published") return false;
+function stands(change: Activity): boolean {
+  const { request, keys, delivery } = change;
+  if (request && !publishesRequest(change)) return false;
   if (!keys.some(({ replaced }) => replaced)) return true;
   return Boolean(request && delivery && delivery.state !== "Replaced" && delivery.state !== "Ended");
 }
 
 /** Later edits of a file's lines do not end its way back: the revert shows them as conflicts. */
-function hasOverwrittenFile({ action, keys, delivery }: Activity): boolean {
+function hasOverwrittenFile(change: Activity): boolean {
+  const { keys, delivery } = change;
   const hasFile = keys.some(({ after }) => fileText(after ?? {}) !== undefined);
-  return action === "config.published" && delivery?.state === "Replaced" && hasFile;
+  return publishesRequest(change) && delivery?.state === "Replaced" && hasFile;
 }
 
 /** Equal for two lists of changes that do the same. */

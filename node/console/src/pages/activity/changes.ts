@@ -20,6 +20,11 @@ export function changesValues({ action }: Activity): boolean {
   return action.startsWith("config.");
 }
 
+/** Whether it published the values of a request, with or without review. */
+export function publishesRequest({ action, request }: Activity): boolean {
+  return action === "config.published" || (action === "config.unreviewed" && Boolean(request));
+}
+
 export function rolloutStepOf(change: Activity): string | undefined {
   return change.rolloutStep ?? legacyRolloutStep(change);
 }
@@ -33,7 +38,7 @@ function legacyRolloutStep({ action, request, reason, settings }: Activity): str
 export function kindOf(change: Activity): [label: string, tone?: string] {
   const { action, request, reason, keys } = change;
   if (action === "config.published") return ["Published", "done"];
-  if (action === "config.unreviewed") return ["Direct write", "warning"];
+  if (action === "config.unreviewed") return [request ? "Unreviewed" : "Direct write", "warning"];
   if (action === "config.rolled-back") return [request ? "Undo" : "Rollback", "warning"];
   // Sweeps have no action of their own. Only a reader of their namespace gets the reason.
   if (action === "entry.described" && keys.length === 0) {

@@ -3,6 +3,7 @@ import type { ReactNode } from "react";
 
 import { useNow } from "../../api/now";
 import type { Namespace } from "../../api/types";
+import { useLooseningEffect } from "../../auth/login";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { ErrorAlert } from "../../components/states";
 import { isWithin } from "../../paths";
@@ -41,6 +42,7 @@ function StillRollingOut({ namespace: { path, effective } }: { namespace: Namesp
 }
 
 function FreezeForm({ namespace }: { namespace: Namespace }): ReactNode {
+  const looseningEffect = useLooseningEffect();
   const own = namespace.settings.governance.freeze;
   const freeze = own?.until && !isAhead(own.until) ? undefined : own;
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
@@ -59,8 +61,7 @@ function FreezeForm({ namespace }: { namespace: Namespace }): ReactNode {
       {({ input, text, check }) => (
         <>
           <p className="muted">
-            A freeze stops publishing here and in the namespaces below. Lifting or shortening it needs another admin's
-            approval.
+            A freeze stops publishing here and in the namespaces below. Lifting or shortening it {looseningEffect}.
           </p>
           <FreezeNotice namespace={namespace.path} />
           <Checkbox label="Freeze this namespace" {...check("isOn")} />

@@ -4,6 +4,7 @@ import type { ReactNode } from "react";
 import { useLocation } from "wouter";
 
 import type { Namespace } from "../../api/types";
+import { useLooseningEffect } from "../../auth/login";
 import { ErrorAlert } from "../../components/states";
 import { urls } from "../../urls";
 import { deleteNamespace } from "./api";
@@ -11,6 +12,7 @@ import { retentionOf } from "./inputs";
 import { SettingsForm } from "./SettingsForm";
 
 export function General({ namespace }: { namespace: Namespace }): ReactNode {
+  const looseningEffect = useLooseningEffect();
   const { path, settings, managedBy, effective } = namespace;
   const { governance } = settings;
   const retention = {
@@ -64,7 +66,7 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
             {path !== "/" && (
               <Checkbox
                 label="Inherit values, roles and schemas"
-                description="Changing this needs another admin's approval."
+                description={`Changing this ${looseningEffect}.`}
                 {...check("inherit")}
               />
             )}
@@ -90,7 +92,7 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
             </div>
             <Checkbox
               label="Apply retention to all copies"
-              description="Every hour, and also to deleted keys and closed requests. Keeping less needs another admin's approval."
+              description={`Every hour, and also to deleted keys and closed requests. Keeping less ${looseningEffect}.`}
               {...check("allCopies")}
             />
           </>
@@ -99,8 +101,8 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
       {path !== "/" && !managedBy && (
         <div className="panel padded row spread">
           <p>
-            Only an empty namespace can be deleted. If it inherits values or has stricter rules, another admin must
-            approve.
+            Only an empty namespace can be deleted. If it inherits values or has stricter rules, deleting it{" "}
+            {looseningEffect}.
           </p>
           <Button
             variant="default"

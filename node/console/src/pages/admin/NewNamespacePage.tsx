@@ -41,7 +41,7 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
     owner: "",
     grants: [] as Grant[],
     allowsUndo: true,
-    requireApproval: true,
+    requireApproval: undefined as boolean | undefined,
     isManifest: Boolean(managedBy) || config.mode === "kubectl",
     kubernetesNamespace: managedBy?.kubernetesNamespace ?? "",
     cluster: "",
@@ -51,6 +51,8 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
   const parent = ancestorsOf(path).map(find).find(Boolean);
   const isAdmin = useIsAdmin(parent);
   const inherited = parent?.effective?.workflow;
+  // Where requests are unreviewed, there may be nobody who could approve.
+  const requireApproval = input.requireApproval ?? inherited?.minApprovers !== 0;
   const undoWindow = initialUndoWindow(inherited);
 
   const create = useMutation({
@@ -64,7 +66,7 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
         );
       }
       const [description, owner] = [input.description || undefined, input.owner || undefined];
-      const isStricter = input.requireApproval && !inherited?.requireApproval;
+      const isStricter = requireApproval && !inherited?.requireApproval;
       const defaultUndoWindow = input.allowsUndo ? undoWindow : undefined;
       const workflow =
         isStricter || defaultUndoWindow ? { requireApproval: isStricter || undefined, defaultUndoWindow } : undefined;
@@ -117,7 +119,13 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
           {...check("allowsUndo")}
         />
       )}
-      {!inherited?.requireApproval && <Checkbox label="Require approval for changes" {...check("requireApproval")} />}
+      {!inherited?.requireApproval && (
+        <Checkbox
+          label="Require approval for changes"
+          checked={requireApproval}
+          onChange={(event) => set({ requireApproval: event.target.checked })}
+        />
+      )}
       <Checkbox
         label="Manage it in Kubernetes"
         description="Gives you a ConfigNamespace to commit. ConfigSets and projections need one."

@@ -3,9 +3,10 @@ import { type ReactNode, useEffect } from "react";
 import { Link } from "wouter";
 
 import type { Namespace } from "../../api/types";
-import { useLogin } from "../../auth/login";
+import { useLogin, useLooseningEffect } from "../../auth/login";
 import { Notice } from "../../components/states";
 import { Name } from "../../components/Visible";
+import { OPERATOR } from "../../text";
 import { urls } from "../../urls";
 import { type Form, ListEditor, options } from "./fields";
 import { subjectOf } from "./inputs";
@@ -18,8 +19,6 @@ const ROLES = {
   publisher: "publisher: also approves",
   admin: "admin: also changes settings",
 };
-/** The operator adds itself as a viewer for projections; manifests do not list it. */
-const OPERATOR = "user:system:confman-courier";
 
 export interface Grant {
   subject: string;
@@ -37,15 +36,17 @@ export function rolesOf(grants: Grant[]): Record<string, string[]> {
 }
 
 export function Roles({ namespace }: { namespace: Namespace }): ReactNode {
+  const looseningEffect = useLooseningEffect();
   const { path, settings, managedBy } = namespace;
   const { config, me } = useLogin();
+  // The operator adds itself as a viewer for projections; manifests do not list it.
   const grants = Object.entries(settings.governance.roles ?? {})
     .flatMap(([role, subjects]) => subjects.map((subject) => ({ subject, role })))
     .filter(({ subject }) => !(managedBy && subject === OPERATOR));
   return (
     <>
       <p className="muted">
-        Granting a role needs another admin's approval. A removal applies at once.{" "}
+        Granting a role {looseningEffect}. A removal applies at once.{" "}
         <Link href={urls.browse(path, { tab: "policy" })}>Inherited roles</Link> also apply.
       </p>
       <p className="muted">
@@ -58,6 +59,9 @@ export function Roles({ namespace }: { namespace: Namespace }): ReactNode {
             On Kubernetes, change the admins of <code>/</code> in <code>spec.rootAdmins</code> of the ConfmanCluster.
           </p>
         </Notice>
+      )}
+      {path === "/" && me.clusterOwner && (
+        <Notice tone="warning">Once the admins here are two people or a group, review is on for good.</Notice>
       )}
       <SettingsForm
         namespace={namespace}

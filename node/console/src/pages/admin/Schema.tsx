@@ -6,7 +6,7 @@ import { Link } from "wouter";
 
 import type { Namespace, Schemas, Violation } from "../../api/types";
 import { jsonError, TYPING_PAUSE_MS } from "../../api/writes";
-import { useIsAdmin } from "../../auth/login";
+import { useIsAdmin, useLooseningEffect } from "../../auth/login";
 import { CodeEditor } from "../../components/LazyEditor";
 import { InputError, Notice, Pending, Violations } from "../../components/states";
 import { count } from "../../text";
@@ -52,6 +52,7 @@ function toSpec(input: Input): object {
 }
 
 export function Schema({ namespace }: { namespace: Namespace }): ReactNode {
+  const looseningEffect = useLooseningEffect();
   const isAdmin = useIsAdmin(namespace);
   const stored = inputOf(namespace.settings.governance.schema);
   return (
@@ -60,7 +61,7 @@ export function Schema({ namespace }: { namespace: Namespace }): ReactNode {
         <>
           <p className="muted">
             A JSON Schema with one property for each key. Inherited schemas also apply. Replacing or removing a schema
-            needs another admin's approval.
+            {looseningEffect}.
           </p>
           <div className="fields">
             <NativeSelect label="Source" data={options(SOURCES, input.source)} {...text("source")} />

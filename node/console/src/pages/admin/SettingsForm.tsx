@@ -5,7 +5,7 @@ import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
 
 import type { Namespace } from "../../api/types";
-import { useLogin } from "../../auth/login";
+import { useGovernsAlone, useLogin } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
 import { Warnings } from "../../components/consequences";
 import { Principal } from "../../components/Principal";
@@ -40,6 +40,7 @@ export function SettingsForm<Input>(props: Props<Input>): ReactNode {
   const { namespace, subresource, stored, toBody, toSpec = toBody, children } = props;
   const { path, managedBy, updatedBy } = namespace;
   const [, navigate] = useLocation();
+  const governsAlone = useGovernsAlone();
   const name = `settings ${useLogin().me.principal} ${path} ${subresource}`;
   const [unsaved, setUnsaved] = useState(() => load("sessionStorage", name) as Unsaved<Input> | undefined);
   const remember = (next?: Unsaved<Input>): void => {
@@ -95,7 +96,7 @@ export function SettingsForm<Input>(props: Props<Input>): ReactNode {
       <ErrorAlert error={submit.error} />
       <div className="row form-actions">
         <Button type="submit" className="go" disabled={!isChanged || isOutdated} loading={submit.isPending}>
-          {managedBy ? "Show YAML" : "Save"}
+          {managedBy ? "Show YAML" : governsAlone ? "Save without review" : "Save"}
         </Button>
         <Button variant="default" disabled={!isChanged || submit.isPending} onClick={() => edit(stored)}>
           Discard edits

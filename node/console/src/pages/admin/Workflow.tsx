@@ -4,6 +4,7 @@ import { Link } from "wouter";
 
 import { useNamespace } from "../../api/queries";
 import type { Namespace } from "../../api/types";
+import { useLooseningEffect } from "../../auth/login";
 import { shownKey } from "../../keys";
 import { urls } from "../../urls";
 import { type Form, ListEditor, options } from "./fields";
@@ -42,6 +43,7 @@ const DURATION = {
 };
 
 export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
+  const looseningEffect = useLooseningEffect();
   return (
     <SettingsForm
       namespace={namespace}
@@ -63,7 +65,7 @@ export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
       {(form) => (
         <>
           <p className="muted">
-            Stricter rules apply at once; looser ones need another admin's approval. The{" "}
+            Stricter rules apply at once; a looser one {looseningEffect}. The{" "}
             <Link href={urls.browse(namespace.path, { tab: "policy" })}>policy in force</Link> is never looser than that
             of the namespaces above.
           </p>
@@ -77,6 +79,7 @@ export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
 
 function Fields({ input, set, text, namespace }: Form<WorkflowInput> & { namespace: Namespace }): ReactNode {
   const parent = useNamespace(namespace.effective?.inheritsFrom[0] ?? "");
+  const allowsNone = input.requireApproval === "false";
   const inherited = (field: WorkflowField, labels: Record<string, string> = {}): string => {
     const value = inheritedValue(field, namespace, parent);
     const source = namespace.path === "/" ? "Default" : "Inherited";
@@ -89,6 +92,10 @@ function Fields({ input, set, text, namespace }: Form<WorkflowInput> & { namespa
           label="Approvals for each request"
           placeholder={inherited("minApprovers")}
           {...APPROVALS}
+          min={allowsNone ? 0 : 1}
+          inputWrapperOrder={["label", "input", "description", "error"]}
+          description={allowsNone && "With 0, requests from publishers and admins are published without review."}
+          error={input.minApprovers === "0" && !allowsNone && "For 0, set Approval to “Reviewers can write directly”."}
           {...text("minApprovers")}
         />
         {CHOICES.map(([name, label, choices]) => (

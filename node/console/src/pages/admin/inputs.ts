@@ -103,7 +103,7 @@ export function workflowOf(input: WorkflowInput, { settings }: Namespace): Schem
   return {
     ...stored,
     requireApproval: requireApproval ? requireApproval === "true" : undefined,
-    minApprovers: Number(input.minApprovers) || undefined,
+    minApprovers: input.minApprovers ? Number(input.minApprovers) : undefined,
     publish: input.publish || undefined,
     rollback: input.rollback || undefined,
     warnings: input.warnings || undefined,

@@ -23,6 +23,8 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
   const protectInherited = effective?.protectInherited;
   const rules = effective?.approverRules ?? [];
   const exception = rules.length > 0 ? ", except for keys with an approver rule" : "";
+  const needsNoApproval = workflow?.minApprovers === 0;
+  const automatic = needsNoApproval ? "At once, unless an approval is needed" : "With the last approval";
   const source = settings.governance.workflow?.pullRequests;
   const lineage = [namespace, ...ancestors];
   const schemas = useSchemas(lineage);
@@ -46,12 +48,18 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
         <div className="padded">
           <Facts
             facts={[
-              ["Approvals", workflow && `${count(workflow.minApprovers ?? 1, "approval")} for each request`],
+              [
+                "Approvals",
+                workflow &&
+                  (needsNoApproval
+                    ? `None for a request from a publisher or admin${exception}`
+                    : `${count(workflow.minApprovers ?? 1, "approval")} for each request`),
+              ],
               [
                 "Direct writes",
                 workflow && (workflow.requireApproval ? "Not allowed" : `Allowed for reviewers${exception}`),
               ],
-              ["Publishing", workflow && (workflow.publish === "manual" ? "By a reviewer" : "With the last approval")],
+              ["Publishing", workflow && (workflow.publish === "manual" ? "By a reviewer" : automatic)],
               [
                 "Rollback",
                 workflow && (workflow.rollback === "instant" ? `Instant for reviewers${exception}` : "Reviewed"),

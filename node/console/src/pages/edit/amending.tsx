@@ -2,19 +2,19 @@
 import { Button } from "@mantine/core";
 import { useMutation, type UseMutationResult } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useEffectEvent } from "react";
-import { Link } from "wouter";
 
 import { api, dataOf, fresh } from "../../api/client";
-import { useRequest } from "../../api/queries";
+import { queryClient, requestNameQuery, useRequest } from "../../api/queries";
 import { merge } from "../../api/revisions";
 import type { PublishRequest } from "../../api/types";
+import { RequestLink } from "../../components/RequestLink";
 import { isOpen } from "../../components/RequestState";
 import { Notice } from "../../components/states";
 import { requestedChanges } from "../../diff/changes";
 import { confirmReplacing, type Edit, editOf, editOfDraft, patched, type UnsentState, withEdits } from "../../edits";
 import { inputOf } from "../../terms";
-import { shortId } from "../../text";
-import { setQuery, urls, useQueryParameters } from "../../urls";
+import { requestName } from "../../title";
+import { setQuery, useQueryParameters } from "../../urls";
 import { mergeable, patchOf } from "./merging";
 
 /** Each edit keeps the version that the request was based on, so that no later change is replaced unseen. */
@@ -34,13 +34,14 @@ async function load(id: string, namespace: string, state: UnsentState): Promise<
   const params = { path: { id }, query: fresh() };
   const request = (await dataOf(api.GET("/api/v1/publish-requests/{id}", { params }))) as PublishRequest;
   if (request.namespace !== namespace || request.operation === "Govern") {
-    throw new Error(`Request ${id} does not change the values of ${namespace}.`);
+    throw new Error(`Request ${requestName(request)} does not change the values of ${namespace}.`);
   }
   const { unsent, update, versionOf } = state;
   if (unsent.amends === id && unsent.edits.length > 0) return;
   const isOfOther = unsent.amends !== undefined && unsent.edits.length > 0;
   const edits = editsOf(request, state);
-  const question = `Discard your unsent revision of ${shortId(unsent.amends ?? "")}?`;
+  const other = queryClient.getQueryData<string>(requestNameQuery(unsent.amends ?? "").queryKey) ?? unsent.amends;
+  const question = `Discard your unsent revision of ${other ?? ""}?`;
   if (!(isOfOther ? confirm(question) : confirmReplacing(unsent.edits, edits))) return;
   const [conflicting, ready]: [Edit[], Edit[]] = [[], []];
   for (const edit of edits) {
@@ -78,14 +79,23 @@ export function useAmendLink(namespace: string, state: UnsentState): UseMutation
 
 export function AmendNotice({ id, onDetach }: { id: string; onDetach: () => void }): ReactNode {
   const request = useRequest(id).data;
-  const link = (to: string): ReactNode => <Link href={urls.request(to)}>{shortId(to)}</Link>;
   return (
-    <Notice tone={request?.revisedBy ? "warning" : "info"} title={<>This is the next revision of {link(id)}</>}>
+    <Notice
+      tone={request?.revisedBy ? "warning" : "info"}
+      title={
+        <>
+          This is the next revision of <RequestLink id={id} />
+        </>
+      }
+    >
       {request?.revisedBy ? (
-        <p>It was amended meanwhile. Copy what you need from here, then amend {link(request.revisedBy)} instead.</p>
+        <p>
+          It was amended meanwhile. Copy what you need from here, then amend <RequestLink id={request.revisedBy} />{" "}
+          instead.
+        </p>
       ) : (
         <p>
-          It keeps the conversation, and needs new approvals from people who wrote none of its revisions.
+          It keeps the conversation. Any approvals must be new, and from people who wrote none of its revisions.
           {request && isOpen(request.state) && " Submitting it withdraws the current revision."}
         </p>
       )}

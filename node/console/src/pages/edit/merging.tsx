@@ -3,18 +3,16 @@ import { Button } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useEffectEvent } from "react";
-import { Link } from "wouter";
 
 import { type Merge, merge } from "../../api/revisions";
 import type { KeyChange } from "../../api/types";
 import { TYPING_PAUSE_MS } from "../../api/writes";
 import { Principal } from "../../components/Principal";
+import { RequestLink } from "../../components/RequestLink";
 import { ErrorAlert, Notice } from "../../components/states";
 import { Name } from "../../components/Visible";
 import { PatchView } from "../../diff/PatchView";
 import { changeOf, type Edit, editOf, incompleteness } from "../../edits";
-import { shortId } from "../../text";
-import { urls } from "../../urls";
 
 /** The browser does not send a secret, or a value that is not finished. */
 export function mergeable(edit: Edit): KeyChange {
@@ -38,7 +36,7 @@ function Origin({ by, request }: { by?: string | null; request?: string | null }
       {request && (
         <>
           {" in "}
-          <Link href={urls.request(request)}>{shortId(request)}</Link>
+          <RequestLink id={request} />
         </>
       )}
     </>

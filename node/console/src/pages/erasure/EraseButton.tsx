@@ -2,12 +2,12 @@ import { Button, Modal } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import type { ReactNode } from "react";
 
+import { useTargetDescription } from "../../api/erasures";
 import { useNamespace } from "../../api/queries";
 import type { ErasureTarget } from "../../api/types";
 import { useIsAdmin } from "../../auth/login";
 import { onDemand } from "../../components/onDemand";
 import { Visible } from "../../components/Visible";
-import { describeTarget } from "../../erasure";
 
 const EraseForm = onDemand("erase", async () => (await import("./EraseForm")).EraseForm);
 
@@ -21,10 +21,10 @@ interface Props {
 
 /** Nothing unless this login is an admin of `namespace`. */
 export function EraseButton({ size = "xs", ...props }: Props): ReactNode {
+  const title = `Erase ${useTargetDescription(props.target)}`;
   const [isOpen, { open, close }] = useDisclosure();
   if (!useIsAdmin(useNamespace(props.namespace))) return null;
   const { kind } = props.target;
-  const title = `Erase ${describeTarget(props.target)}`;
   return (
     <>
       <Button variant="default" size={size} flex="none" aria-label={title} onClick={open}>

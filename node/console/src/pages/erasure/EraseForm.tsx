@@ -6,7 +6,7 @@ import { useLocation } from "wouter";
 import { requestErasure, useErasurePlan } from "../../api/erasures";
 import { queryClient, useNamespace, useNamespaces } from "../../api/queries";
 import type { ErasureTarget } from "../../api/types";
-import { useIsAdmin } from "../../auth/login";
+import { useGovernsAlone, useIsAdmin } from "../../auth/login";
 import { DialogFooter } from "../../components/DialogFooter";
 import { ErrorAlert, Notice, Pending } from "../../components/states";
 import { Name } from "../../components/Visible";
@@ -25,6 +25,7 @@ interface Props {
 /** Shows what an erasure would remove, and opens its request. */
 export function EraseForm({ namespace, target, keys = [], onClose }: Props): ReactNode {
   const [, navigate] = useLocation();
+  const governsAlone = useGovernsAlone();
   const [key, setKey] = useState("");
   const [wantsWider, setWantsWider] = useState(false);
   const targets = [target.kind === "values" && key ? { ...target, key } : target];
@@ -46,8 +47,9 @@ export function EraseForm({ namespace, target, keys = [], onClose }: Props): Rea
   return (
     <div className="stack">
       <p>
-        This removes every copy in <Name text={erasure.namespace} /> and below it, once another admin there approves. It
-        cannot be undone. Who changed what, and when, stays.
+        This removes every copy in <Name text={erasure.namespace} /> and below it,{" "}
+        {governsAlone ? "at once and without review" : "once another admin there approves"}. It cannot be undone. Who
+        changed what, and when, stays.
       </p>
       {keys.length > 1 && (
         <NativeSelect
@@ -81,7 +83,7 @@ export function EraseForm({ namespace, target, keys = [], onClose }: Props): Rea
         onCancel={onClose}
         onConfirm={() => submit.mutate()}
       >
-        Request erasure
+        {governsAlone ? "Erase now" : "Request erasure"}
       </DialogFooter>
     </div>
   );

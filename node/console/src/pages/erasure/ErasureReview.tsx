@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { useErasureEnd, useErasurePlan, usePurgeObstacles } from "../../api/erasures";
+import { useErasureEnd, useErasurePlan, usePurgeObstacles, useTargetDescription } from "../../api/erasures";
 import { useNamespace } from "../../api/queries";
 import type { ErasureTarget, PublishRequest } from "../../api/types";
 import { useIsAdmin } from "../../auth/login";
@@ -10,8 +10,8 @@ import { isOpen } from "../../components/RequestState";
 import { Notice, Pending } from "../../components/states";
 import { Time } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
-import { describeTarget } from "../../erasure";
 import { capitalized } from "../../text";
+import { isUnreviewed } from "../../unreviewed";
 import { urls } from "../../urls";
 import { Plan } from "./Plan";
 
@@ -38,7 +38,7 @@ export function ErasureReview({ request }: { request: PublishRequest }): ReactNo
         {targets.map((target, index) => (
           <li key={index}>
             <Link className="wraps" href={urlOf(target, namespace)}>
-              <Visible text={capitalized(describeTarget(target))} />
+              <Target target={target} />
             </Link>
           </li>
         ))}
@@ -47,8 +47,9 @@ export function ErasureReview({ request }: { request: PublishRequest }): ReactNo
       {isOpen(state) && (
         <>
           <p>
-            Approval removes every copy of the above in <Name text={namespace} /> and below it. That cannot be undone.
-            What applications read does not change, and who changed what, and when, stays.
+            {isUnreviewed(request) ? "This" : "Approval"} removes every copy of the above in <Name text={namespace} />{" "}
+            and below it. That cannot be undone. What applications read does not change, and who changed what, and when,
+            stays.
           </p>
           {!isAdmin ? (
             <p className="muted">Only admins can list the copies.</p>
@@ -61,6 +62,10 @@ export function ErasureReview({ request }: { request: PublishRequest }): ReactNo
       )}
     </section>
   );
+}
+
+function Target({ target }: { target: ErasureTarget }): ReactNode {
+  return <Visible text={capitalized(useTargetDescription(target))} />;
 }
 
 function Progress({ request }: { request: PublishRequest }): ReactNode {

@@ -19,8 +19,9 @@ import { Empty, ErrorAlert, LoadMore, Pending } from "../../components/states";
 import { Moment, Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
 import { isOnStandby, pendingEnd } from "../../terms";
-import { count, shortId } from "../../text";
+import { count } from "../../text";
 import { subjectOf, titleOf } from "../../title";
+import { isUnreviewed } from "../../unreviewed";
 import { setQuery, urls, useQueryParameters } from "../../urls";
 import { Attention } from "../Attention";
 import { StandbyList } from "../standby/StandbyList";
@@ -163,8 +164,9 @@ function RequestRow({ request }: { request: RequestItem }): ReactNode {
           <Visible text={titleOf(request)} />
         </Link>
         <div className="muted small">
-          {shortId(request.id)} · <Visible text={subjectOf(request)} /> in <NamespaceLink path={request.namespace} /> ·{" "}
-          <Principal name={request.requestedBy} /> {request.submittedAt && <Time at={request.submittedAt} />}
+          <Visible text={request.name ?? request.id} /> · <Visible text={subjectOf(request)} /> in{" "}
+          <NamespaceLink path={request.namespace} /> · <Principal name={request.requestedBy} />{" "}
+          {request.submittedAt && <Time at={request.submittedAt} />}
         </div>
         {request.attention?.map((each) => (
           <Attention key={each.kind} attention={each} />
@@ -189,6 +191,7 @@ function RequestRow({ request }: { request: RequestItem }): ReactNode {
           </span>
         )}
         {isPublishable && waiting && waiting.reason !== label && <Label tone="info">{waiting.reason}</Label>}
+        {isUnreviewed(request) && <Label tone="warning">Unreviewed</Label>}
         {request.urgent && <Label tone="danger">Urgent</Label>}
         <Expiry at={pendingEnd(request)} />
         {undoUntil && <Label>Undoable</Label>}

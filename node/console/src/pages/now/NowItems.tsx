@@ -7,13 +7,16 @@ import { Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { ShowMore } from "../../components/ShowMore";
 import { Countdown, Time } from "../../components/Time";
-import { Visible } from "../../components/Visible";
-import { capitalized, shortId } from "../../text";
-import { titleOf } from "../../title";
+import { Message, Visible } from "../../components/Visible";
+import { capitalized } from "../../text";
+import { requestName, titleOf } from "../../title";
 import { urls } from "../../urls";
 import { ActionButton } from "../actions/ActionButton";
 import { isWayBack } from "../actions/words";
 import { useReadableRequest, ValuesOf } from "../request/RequestValues";
+
+/** The nodes list automatic undos apart, with the kind `failure`. */
+type NowItem = Omit<Schemas["NowItem"], "kind"> & { kind: Schemas["NowItem"]["kind"] | "undone" };
 
 /** How many items are shown at first. Each row fetches its request, and a long list would push the inbox away. */
 const FIRST_ITEMS = 6;
@@ -21,6 +24,7 @@ const FIRST_ITEMS = 6;
 const LOOKS: Record<string, [label: string, tone: string] | undefined> = {
   failure: ["Failed", "danger"],
   deploy: ["Failed deploy", "danger"],
+  undone: ["Undone", "warning"],
   promotion: ["Waits for you", "warning"],
   switch: ["Active switch", "warning"],
   rollout: ["Rollout", "info"],
@@ -28,13 +32,13 @@ const LOOKS: Record<string, [label: string, tone: string] | undefined> = {
   freeze: ["Frozen", "neutral"],
 };
 
-export function NowItems({ items }: { items: Schemas["NowItem"][] }): ReactNode {
+export function NowItems({ items }: { items: NowItem[] }): ReactNode {
   const [shown, setShown] = useState(FIRST_ITEMS);
   return (
     <>
       {items.slice(0, shown).map((item) => (
         <Item
-          key={`${item.kind} ${item.namespace} ${item.request ?? item.action?.request ?? (item.keys.join() || item.message)}`}
+          key={`${item.kind === "undone" ? (item.since ?? "") : item.kind} ${item.namespace} ${item.request ?? item.action?.request ?? (item.keys.join() || item.message)}`}
           item={item}
         />
       ))}
@@ -43,7 +47,7 @@ export function NowItems({ items }: { items: Schemas["NowItem"][] }): ReactNode 
   );
 }
 
-function Item({ item }: { item: Schemas["NowItem"] }): ReactNode {
+function Item({ item }: { item: NowItem }): ReactNode {
   const { kind, namespace, request: id, who, keys, message, since, until, action } = item;
   const request = useReadableRequest(id);
   // A standby change is listed if it cannot be activated, or lapses soon.
@@ -60,18 +64,25 @@ function Item({ item }: { item: Schemas["NowItem"] }): ReactNode {
         <NamespaceLink path={namespace} />
         {id && (
           <Link className="title" href={urls.request(id)}>
-            <Visible text={request ? titleOf({ ...request, keys: request.changes?.length }) : shortId(id)} />
+            <Visible
+              text={request ? titleOf({ ...request, keys: request.changes?.length }) : (item.requestName ?? id)}
+            />
           </Link>
         )}
       </div>
       <ValuesOf id={id} keys={keys} />
       {message !== request?.reason && (
         <p className="prose">
-          <Visible text={kind === "switch" ? message : capitalized(message)} />
+          {kind === "switch" ? <Visible text={message} /> : <Message text={capitalized(message)} />}
         </p>
       )}
       <div className="row spread">
         <div className="row muted small">
+          {request && (
+            <span className="wraps">
+              <Visible text={requestName(request)} />
+            </span>
+          )}
           {who && <Principal name={who} />}
           {since && <Time at={since} />}
           {until && <Countdown to={until} />}

@@ -24,7 +24,9 @@ function GoingOn(): ReactNode {
   if (query.data === null) return null;
   if (!query.data) return <Pending query={query} />;
   // The inbox lists the reviews, with their approvals.
-  const items = query.data.items.filter(({ kind }) => kind !== "review");
+  const current = query.data.items.filter(({ kind }) => kind !== "review");
+  const undone = (query.data.undone ?? []).map((item) => ({ ...item, kind: "undone" as const }));
+  const items = [...current, ...undone];
   return (
     <section className="panel" aria-label="Going on">
       <ErrorAlert error={query.error} retry={query.refetch} />

@@ -12,7 +12,8 @@ import { ErrorAlert, Loading, Notice, Pending } from "../../components/states";
 import { KeyName, Visible } from "../../components/Visible";
 import { Proposal } from "../../diff/ProposeDialog";
 import { Resolution } from "../../diff/Resolution";
-import { count, shortId } from "../../text";
+import { count } from "../../text";
+import { requestName } from "../../title";
 import { urls } from "../../urls";
 import { putOf } from "../../values";
 import { originalReason, originNote, someKeys } from "./notes";
@@ -21,7 +22,7 @@ import { SourceProgress } from "./SourceProgress";
 export function PromoteRequest({ request }: { request: PublishRequest }): ReactNode {
   const [isOpen, { open, close }] = useDisclosure();
   if (request.temporary) return null;
-  const title = `Promote ${request.object?.name ?? shortId(request.id)} to another namespace`;
+  const title = `Promote ${requestName(request)} to another namespace`;
   return (
     <>
       <Button variant="default" onClick={open}>
@@ -71,7 +72,7 @@ function Plan({ request, source, to }: { request: PublishRequest; source: Promot
     expectedVersion,
   }));
   const changes = [...merged, ...resolved];
-  const name = request.object?.name ?? request.id;
+  const name = requestName(request);
   const leftOut = [...conflicts.map(({ key }) => key), ...secrets];
   const notes = [originNote(`${name} in ${request.namespace}`, source)];
   if (source.reason) notes.push(originalReason(source.reason));

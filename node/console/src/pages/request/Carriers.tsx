@@ -1,11 +1,9 @@
 import type { ReactNode } from "react";
-import { Link } from "wouter";
 
 import type { PublishRequest } from "../../api/types";
+import { RequestLink } from "../../components/RequestLink";
 import { Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
-import { shortId } from "../../text";
-import { urls } from "../../urls";
 import { ActionButton } from "../actions/ActionButton";
 import { wordsOf } from "../actions/words";
 
@@ -20,7 +18,7 @@ export function Carriers({ request }: { request: PublishRequest }): ReactNode {
           <li key={id}>
             <Visible text={message} />
             <div className="row">
-              {!id.startsWith("write-") && <Link href={urls.request(id)}>See {shortId(id)}</Link>}
+              {!id.startsWith("write-") && <RequestLink id={id} prefix="See" />}
               {action && (
                 <ActionButton
                   action={action}

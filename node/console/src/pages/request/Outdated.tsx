@@ -3,10 +3,11 @@ import { Link } from "wouter";
 
 import type { PublishRequest, Schemas } from "../../api/types";
 import { Principal } from "../../components/Principal";
+import { RequestLink } from "../../components/RequestLink";
 import { Notice } from "../../components/states";
 import { Time } from "../../components/Time";
 import { KeyName, Name, Visible } from "../../components/Visible";
-import { capitalized, count, shortId } from "../../text";
+import { capitalized, count } from "../../text";
 import { urls } from "../../urls";
 import { summaryOf } from "../../values";
 
@@ -63,7 +64,7 @@ export function Conflict(props: { namespace: string; conflict: Schemas["Conflict
       {at ? ", changed " : ", but its inherited value has changed"}
       {request && (
         <>
-          in <Link href={urls.request(request)}>{shortId(request)}</Link>{" "}
+          in <RequestLink id={request} />{" "}
         </>
       )}
       {by && !request && (

@@ -1,16 +1,14 @@
 // Tells the reviewer of a revision whose changes it comes after, since settling a conflict may have taken one back.
 import { type ReactNode, useState } from "react";
-import { Link } from "wouter";
 
 import { useRequest } from "../../api/queries";
 import { useRecentVersions } from "../../api/revisions";
 import type { PublishRequest } from "../../api/types";
 import { Principal } from "../../components/Principal";
+import { RequestLink } from "../../components/RequestLink";
 import { ShowMore } from "../../components/ShowMore";
 import { Notice } from "../../components/states";
 import { KeyName, Visible } from "../../components/Visible";
-import { shortId } from "../../text";
-import { urls } from "../../urls";
 
 const KEYS_AT_ONCE = 5;
 
@@ -60,7 +58,7 @@ function Versions({
         <span key={version}>
           , by <Principal name={author ?? publishedBy} />
           {requestId && " in "}
-          {requestId && <Link href={urls.request(requestId)}>{shortId(requestId)}</Link>}
+          {requestId && <RequestLink id={requestId} />}
           {reason && <Visible text={` (${reason})`} />}
         </span>
       ))}

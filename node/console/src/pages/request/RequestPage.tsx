@@ -25,7 +25,8 @@ import { CutContext } from "../../diff/cut";
 import { EffectiveChanges } from "../../diff/inherited";
 import { isOnStandby, pendingEnd } from "../../terms";
 import { count, shortDigest, splitLinks } from "../../text";
-import { plainLoosening, reasonOf, titleOf } from "../../title";
+import { plainLoosening, reasonOf, requestName, titleOf, undoCause } from "../../title";
+import { isUnreviewed } from "../../unreviewed";
 import { urls } from "../../urls";
 import { EraseSection } from "../erasure/EraseSection";
 import { RequestRollout } from "../rollout/RolloutPanel";
@@ -97,13 +98,13 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
     <>
       <PageHeader
         title={title}
-        suffix={object?.name ?? id}
+        suffix={requestName(request)}
         actions={
           <>
             {!isUnreadable && <FollowUp request={request} />}
             {isOpen(state) && (
               <Button className="go single-column" onClick={() => document.getElementById("review")?.scrollIntoView()}>
-                Review
+                {isUnreviewed(request) ? "Actions" : "Review"}
               </Button>
             )}
           </>
@@ -116,6 +117,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             Revision {revisions.indexOf(id) + 1} of {revisions.length}
           </Label>
         )}
+        {isUnreviewed(request) && <Label tone="warning">Unreviewed</Label>}
         {request.urgent && <Label tone="danger">Urgent</Label>}
         <span>
           <Principal name={request.requestedBy} /> {isOpen(state) ? "wants" : "asked"} to {action}{" "}
@@ -227,6 +229,7 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
   const waiting =
     isPublishable && state === "Approved" && !recoversAdmins && !isOnStandby(request) ? review?.waiting : undefined;
   const end = pendingEnd(request);
+  const cause = undoCause(request);
   const loosening = governance?.settings ?? governance?.cluster;
   return (
     <>
@@ -266,11 +269,11 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
           tone="warning"
           title={
             <>
-              <Principal name={undone.by} /> undid this <Time at={undone.at} />
+              Undone by <Principal name={undone.by} /> <Time at={undone.at} />
             </>
           }
         >
-          {undone.comment && <Prose text={undone.comment} />}
+          {cause && <Prose text={cause} by={undone.by} />}
         </Notice>
       )}
       {waiting && (
@@ -278,7 +281,7 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
           tone="info"
           title={
             <>
-              Approved, and waiting{" "}
+              {isUnreviewed(request) ? "Waiting" : "Approved, and waiting"}{" "}
               {waiting.until ? (
                 <>
                   until <Moment at={waiting.until} />
@@ -292,7 +295,9 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
           }
         >
           {waiting.reason === "Scheduled" ? (
-            <p>It is published only if its keys have not changed by then, and it is still valid and approved.</p>
+            <p>
+              It is published only if its keys have not changed by then, and it is still valid and lacks no approval.
+            </p>
           ) : (
             <p>
               <Visible text={waiting.message} />

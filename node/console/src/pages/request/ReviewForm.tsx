@@ -11,6 +11,7 @@ import { isOpen } from "../../components/RequestState";
 import { ErrorAlert, Notice } from "../../components/states";
 import { isOnStandby } from "../../terms";
 import { count } from "../../text";
+import { isUnreviewed } from "../../unreviewed";
 import { useUnsentComment } from "./comments";
 import { refusalFor, Refused, useDecision } from "./decision";
 import { WithdrawStandby } from "./WithdrawStandby";
@@ -43,6 +44,7 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   const isAuthor =
     main === "approve" &&
     (request.contributors.includes(me.principal) || review?.refusals?.approve?.code === "selfApproval");
+  const heading = isAuthor ? "Your request" : isUnreviewed(request) ? "Actions" : "Your review";
   const hasMain = !recoversAdmins && !isAuthor && !(main === "publish" && isOnStandby(request));
   const refusal = refusalOf(main);
   const own = main === "approve" ? review?.ownApproval : undefined;
@@ -59,8 +61,8 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   });
 
   return (
-    <section className="stack side-section" aria-label={isAuthor ? "Your request" : "Your review"}>
-      <h2>{isAuthor ? "Your request" : "Your review"}</h2>
+    <section className="stack side-section" aria-label={heading}>
+      <h2>{heading}</h2>
       {isAuthor && !review?.outdated && <p className="muted">You contributed to this change, so others review it.</p>}
       {refusal && hasMain && <Refused request={request} action={main} refusal={refusal} />}
       {isCut && !refusal && (

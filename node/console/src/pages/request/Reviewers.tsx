@@ -7,12 +7,21 @@ import { useLogin } from "../../auth/login";
 import { Principal } from "../../components/Principal";
 import { isOpen } from "../../components/RequestState";
 import { count } from "../../text";
+import { isUnreviewed } from "../../unreviewed";
 import { Dismiss } from "./Dismiss";
 
 export function Reviewers({ request }: { request: PublishRequest }): ReactNode {
   const { me } = useLogin();
   const isUnreadable = useIsUnreadable(request.namespace);
   const current = isOpen(request.state) ? request.review : undefined;
+  if (isUnreviewed(request) && !current?.approvalsMissing && request.approvers.length === 0) {
+    return (
+      <section className="side-section" aria-label="Reviewers">
+        <h2>Reviewers</h2>
+        <p className="muted small">None: this request {isOpen(request.state) ? "needs" : "needed"} no approval.</p>
+      </section>
+    );
+  }
   const approved = current?.approvalsCounted ?? request.approvers;
   // The count is that of one pull request. The approvers of the others are listed with those.
   const pulls = request.pullRequests?.items ?? [];
@@ -47,7 +56,7 @@ export function Reviewers({ request }: { request: PublishRequest }): ReactNode {
       <h2>
         Reviewers{" "}
         <span className="push">
-          {needed === undefined ? count(approved.length, "approval") : `${approved.length} of ${needed} approvals`}
+          {!needed ? count(approved.length, "approval") : `${approved.length} of ${needed} approvals`}
           {hasUnmetRules && ", rules unmet"}
         </span>
       </h2>

@@ -5,6 +5,7 @@ import type { PublishRequest } from "../../api/types";
 import { isOpen } from "../../components/RequestState";
 import { Moment } from "../../components/Time";
 import { isPositive } from "../../terms";
+import { isUnreviewed } from "../../unreviewed";
 
 /** What an approval grants besides the diff. */
 export function TermsPanel({ request }: { request: PublishRequest }): ReactNode {
@@ -14,13 +15,13 @@ export function TermsPanel({ request }: { request: PublishRequest }): ReactNode 
   return (
     <section className="panel" aria-label="Publishing options">
       <h2 className="panel-header">
-        {isOpen(state) ? "Publishing options that you also approve" : "Publishing options"}
+        {isOpen(state) && !isUnreviewed(request) ? "Publishing options that you also approve" : "Publishing options"}
       </h2>
       <ul className="list">
         {isStandby && (
           <Term icon={ZapIcon} tone="warning" title={`Standby change ${standby ?? ""}`}>
-            Approval publishes nothing. Any one reviewer can then activate these values without another review, as often
-            as they like, and end them early. An activation goes ahead of other rollouts
+            {isUnreviewed(request) ? "Submitting" : "Approval"} publishes nothing. Any one reviewer can then activate
+            these values alone, as often as they like, and end them early. An activation goes ahead of other rollouts
             {urgent ? "." : ", but does not pass a freeze."}
           </Term>
         )}

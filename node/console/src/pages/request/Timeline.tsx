@@ -12,9 +12,11 @@ import { Prose } from "../../components/Prose";
 import { isOpen, lookOf } from "../../components/RequestState";
 import { ErrorAlert } from "../../components/states";
 import { Countdown, Time } from "../../components/Time";
-import { KeyName, Visible } from "../../components/Visible";
+import { KeyName, Message } from "../../components/Visible";
 import { isErasableText } from "../../erasure";
-import { capitalized } from "../../text";
+import { capitalized, withoutCause } from "../../text";
+import { undoCause } from "../../title";
+import { isUnreviewed } from "../../unreviewed";
 import { urls } from "../../urls";
 import { EraseButton } from "../erasure/EraseButton";
 import { CommentForm } from "./comments";
@@ -54,8 +56,9 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
         .map((step, index) => ({ ...step, requestId, target: { kind: "step" as const, requestId, index } }))
         .filter(({ position }) => position.index !== next);
     }),
-    ...(delivery?.steps ?? []),
-    ...(undone ? [{ ...undone, requestId: id, kind: "Undone", actor: undone.by }] : []),
+    // The notice at the top of the page gives the cause of an undo.
+    ...(delivery?.steps ?? []).map((step) => ({ ...step, message: withoutCause(step.message, undoCause(request)) })),
+    ...(undone ? [{ at: undone.at, requestId: id, kind: "Undone", actor: undone.by }] : []),
     ...(comments.data ?? []).map((comment): Entry => ({
       ...comment,
       kind: "Commented",
@@ -97,6 +100,7 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
                       {kind === "Published" && requestId === id && version
                         ? version
                         : (!key || revisions.length > 1) && nameOf(requestId)}
+                      {kind === "Published" && requestId === id && isUnreviewed(request) && " without review"}
                     </>
                   )}{" "}
                   <Time at={at} />
@@ -108,7 +112,7 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
                 </p>
                 {comment && (kind === "Commented" || comment !== request.reason) && (
                   <div className="panel padded row one-line top">
-                    <Prose className="grow" text={comment} />
+                    <Prose className="grow" text={comment} by={actor} />
                     {target && isErasableText(comment, actor) && (
                       <EraseButton namespace={request.namespace} target={target} size="compact-xs" />
                     )}
@@ -144,7 +148,7 @@ function RolloutMove({ step: { at, by, namespace, message } }: { step: Schemas["
       </span>
       <div className="grow">
         <p className="prose">
-          <Visible text={capitalized(message)} />
+          <Message text={capitalized(message)} />
         </p>
         <p className="muted small">
           <Principal name={by} /> in <NamespaceLink path={namespace} /> <Time at={at} />

@@ -27,7 +27,10 @@ export function WithdrawStandby({ request: { id, temporary }, disabled, onConfir
       {isConfirming && (
         <Modal opened onClose={close} title={<Visible text={`Withdraw ${temporary?.standby ?? id}?`} />}>
           <div className="stack">
-            <p>Nobody can activate or extend this standby change until it is submitted and approved again.</p>
+            <p>
+              Nobody can activate or extend this standby change until it is submitted again, and has any approvals that
+              it needs.
+            </p>
             <DialogFooter tone="danger" onCancel={close} onConfirm={confirm}>
               Withdraw
             </DialogFooter>

@@ -9,7 +9,7 @@ import { Principal } from "../../components/Principal";
 import { ShowMore } from "../../components/ShowMore";
 import { ErrorAlert, Notice } from "../../components/states";
 import { Time } from "../../components/Time";
-import { Visible } from "../../components/Visible";
+import { Message, Visible } from "../../components/Visible";
 import { capitalized, count } from "../../text";
 import { urls } from "../../urls";
 import { ActionButton } from "../actions/ActionButton";
@@ -86,7 +86,7 @@ export function RolloutPanel({ rollout, shownRequest, children }: Props): ReactN
         <Steps rollout={rollout} />
         {attempt && observed?.message && (
           <p className="muted prose">
-            <Visible text={capitalized(observed.message)} />
+            <Message text={capitalized(observed.message)} />
           </p>
         )}
         {isOrphaned && (
@@ -97,7 +97,7 @@ export function RolloutPanel({ rollout, shownRequest, children }: Props): ReactN
         {blocked && (
           <Notice tone="warning" title="Blocked">
             <p>
-              <Visible text={blocked} />
+              <Message text={blocked} />
             </p>
           </Notice>
         )}
@@ -198,7 +198,7 @@ function ChangeRow({ change, actions, isCovered, isShown }: RowProps): ReactNode
         {!isShown && <ValuesOf id={firstIndex == null ? requestId : undefined} keys={keys} />}
         {message && (
           <p className="small prose">
-            <Visible text={capitalized(message)} />
+            <Message text={capitalized(message)} />
           </p>
         )}
         <Actions actions={open.filter((action) => !isShown || !isWayBack(action))} request={request?.id} />

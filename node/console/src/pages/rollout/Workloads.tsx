@@ -4,7 +4,7 @@ import type { ReactNode } from "react";
 
 import type { Schemas } from "../../api/types";
 import { Label } from "../../components/page";
-import { Visible } from "../../components/Visible";
+import { Message, Visible } from "../../components/Visible";
 import { count } from "../../text";
 
 type Workload = Schemas["ObservedWorkload"];
@@ -72,7 +72,7 @@ function WorkloadPods({ workload, isRunning }: { workload: Workload; isRunning: 
       )}
       {message && (
         <p className="small prose">
-          <Visible text={message} />
+          <Message text={message} />
         </p>
       )}
     </div>

@@ -1,5 +1,4 @@
 import type { Schemas } from "../../api/types";
-import { shortId } from "../../text";
 
 export type Change = Schemas["RolloutChangeView"];
 
@@ -9,7 +8,7 @@ export function idOf({ requestId, index }: Change): string {
 }
 
 export function nameOf({ requestName, requestId, index }: Change): string {
-  return requestName ?? (requestId ? shortId(requestId) : `Write ${index}`);
+  return requestName ?? requestId ?? `Write ${index}`;
 }
 
 export function isRunning({ state }: Change): boolean {

@@ -147,8 +147,8 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
           </p>
         ) : (
           <p>
-            This {isEnd ? "restores the previous" : "publishes the approved"} values in <Name text={namespace} /> at
-            once, without another review.
+            This {isEnd ? "restores the previous" : "publishes these"} values in <Name text={namespace} /> at once.
+            Nobody else is needed.
           </p>
         )}
         {!isEnd &&
