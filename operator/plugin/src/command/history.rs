@@ -215,10 +215,14 @@ async fn query_events(
     collect_pages(async |paging| client.list_audit_events(namespace, query, order, &paging).await).await
 }
 
-/// A request writes a key once, and its undo writes it again under the same ID.
+/// A request writes a key once, and its undo writes it again under the same ID. Without a request, the operator writes
+/// only to undo a deploy or a direct write.
 fn is_undo(version: &VersionView, versions: &[VersionView]) -> bool {
+    if version.request_id.is_none() {
+        return version.published_by == Principal::operator();
+    }
     let mut earlier = versions.iter().filter(|other| other.version < version.version);
-    version.request_id.is_some() && earlier.any(|other| other.request_id == version.request_id)
+    earlier.any(|other| other.request_id == version.request_id)
 }
 
 fn number_cell(version: &VersionView, versions: &[VersionView]) -> Cell {
