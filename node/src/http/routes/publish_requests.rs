@@ -328,7 +328,7 @@ pub(super) async fn view_after_write(
         let may_read = |path: &NamespacePath| may_read(view, Some(caller), path);
         app.validator().cheap_warnings(view, &request, &may_read)
     });
-    let (warnings, request) = if let Some(warnings) = inline.map_err(|error| storage_problem(&error))? {
+    let (mut warnings, request) = if let Some(warnings) = inline.map_err(|error| storage_problem(&error))? {
         (warnings, request)
     } else {
         let caller = caller.clone();
@@ -339,6 +339,12 @@ pub(super) async fn view_after_write(
         }))
         .await?
     };
+    for warning in &mut warnings {
+        warning.message = app
+            .reader
+            .state()
+            .read(|view| name_readable(view, caller, &warning.message));
+    }
     Ok(PublishRequestView {
         warnings,
         ..request_view(request)?

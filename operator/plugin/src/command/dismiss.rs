@@ -69,7 +69,7 @@ fn standby_warning(request: &PublishRequestView, approver: &Principal) -> Option
              another reviewer runs `kubectl confman approve {}`",
             Warning::DISARMS_STANDBY,
             request.namespace,
-            request.id
+            request.name()
         ))
     })
 }

@@ -8,7 +8,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::internal::RequestState::{
     Approved, PendingReview, Published, Rejected, Superseded, Unknown, Withdrawn,
 };
-use confman_api::names::actor_name;
+use confman_api::names::{actor_name, request_name};
 use confman_api::principal::Principal;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
@@ -19,6 +19,7 @@ use crate::backend::Backend;
 use crate::backend::lookup::FoundRequest;
 use crate::candidates;
 use crate::client::connection::Options;
+use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::objects::conditions;
 use crate::output::actions;
@@ -76,7 +77,8 @@ pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure
             ))
             .await;
             let way_out = Box::pin(unreviewed::for_response(nodes, &request)).await;
-            (explain_response(&request), waits, way_out)
+            let later_name = Box::pin(name_of_later_revision(nodes, &request)).await;
+            (explain_response(&request, later_name.as_deref()), waits, way_out)
         }
     };
     if let Some(way_out) = way_out {
@@ -87,7 +89,13 @@ pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure
     options.output.print(&explanation, || render(&explanation))
 }
 
-fn explain_response(request: &PublishRequestView) -> Explanation {
+async fn name_of_later_revision(nodes: &NodeConnection, request: &PublishRequestView) -> Option<String> {
+    let later = request.revised_by.as_ref()?;
+    let listed = nodes.client.list_revisions(&request.id).await.ok()?;
+    listed.revisions.into_iter().find(|it| it.id == *later)?.name
+}
+
+fn explain_response(request: &PublishRequestView, later_name: Option<&str>) -> Explanation {
     let mut facts = Vec::new();
     for step in &request.steps {
         let verb = format!("{:?}", step.kind).to_lowercase();
@@ -101,20 +109,23 @@ fn explain_response(request: &PublishRequestView) -> Explanation {
     Explanation {
         why: status_line(request),
         facts,
-        next: next_step(request),
+        next: next_step(request, later_name),
     }
 }
 
 const AWAITS_MACHINE: &str = "Only a machine's approval is missing. Check that its program is running.";
 
-fn next_step(request: &PublishRequestView) -> String {
+fn next_step(request: &PublishRequestView, later_name: Option<&str>) -> String {
     let name = request.name();
     let has_failed = matches!(request.state, Rejected | Withdrawn | Superseded) || outdated_reason(request).is_some();
     let review = request.review.as_ref();
     let has_people =
         review.is_some_and(|review| review.approvals_counted.len() >= usize::from(review.approvals_needed));
     match &request.revised_by {
-        Some(later) => format!("It has a later revision: {KUBECTL_CONFMAN} explain {later}"),
+        Some(later) => format!(
+            "It has a later revision: {KUBECTL_CONFMAN} explain {}",
+            request_name(later, later_name)
+        ),
         None if has_failed && request.key_changes().is_empty() => "Ask for the change again.".to_owned(),
         None if has_failed => amend_advice(name),
         None if has_people && ApprovalDetails::from_response(request).lacks_only_machines() => {

@@ -9,7 +9,7 @@ use confman_api::internal::{RequestState, StepKind};
 use confman_api::names::{actor_name, request_name};
 use confman_api::publish_request::{PublishRequestView, StepView};
 use confman_api::readers::{ReaderScope, ReadersView};
-use confman_api::revision::RevisionsView;
+use confman_api::revision::{RevisionView, RevisionsView};
 use confman_crds::ClusterRef;
 use confman_translate::changes::render_full;
 
@@ -92,13 +92,15 @@ pub(crate) async fn print(
         write(&format_decisions(&request.steps))?;
     }
     let has_revisions = request.resubmits.is_some() || request.revised_by.is_some();
+    let mut listed = Vec::new();
     let comments = if has_revisions && let Ok(revisions) = client.list_revisions(id).await {
         write(&format_revisions(&revisions, id))?;
+        listed = revisions.revisions;
         collect_pages(async |paging| client.list_conversation(id, &paging).await).await
     } else {
         collect_pages(async |paging| client.list_comments(id, &paging).await).await
     };
-    write(&format_comments(&comments.unwrap_or_default(), id, shown))
+    write(&format_comments(&comments.unwrap_or_default(), id, &listed, shown))
 }
 
 /// Lists all revisions of request `id`, with the decisions on each revision other than `id`. Then shows how `id`
@@ -194,7 +196,7 @@ fn format_decisions(steps: &[StepView]) -> String {
     format_fields([("Decisions", lines.join("\n"))])
 }
 
-fn format_comments(comments: &[CommentView], own: &RequestId, shown: Comments) -> String {
+fn format_comments(comments: &[CommentView], own: &RequestId, revisions: &[RevisionView], shown: Comments) -> String {
     let is_brief = shown != Comments::All;
     let omitted = if is_brief {
         comments.len().saturating_sub(LATEST_COMMENTS)
@@ -218,7 +220,9 @@ fn format_comments(comments: &[CommentView], own: &RequestId, shown: Comments) -
         let revision = if request_id == own {
             String::new()
         } else {
-            format!(", in revision {request_id}")
+            let other = revisions.iter().find(|it| it.id == *request_id);
+            let name = request_name(request_id, other.and_then(|it| it.name.as_deref()));
+            format!(", in revision {name}")
         };
         lines.push(format!("#{id} {author}{subject}, {at}{revision}"));
         let text = if is_brief {
@@ -244,11 +248,11 @@ mod tests {
             "key": "port", "comment": "Why?\u{1b}[2J\nuser:bob"});
         let comments: Vec<CommentView> = serde_json::from_value(json!(vec![comment; 5])).expect("comments");
         let own = RequestId::parse("pr-7").expect("an ID");
-        let all = format_comments(&comments, &own, Comments::All);
+        let all = format_comments(&comments, &own, &[], Comments::All);
         for part in ["#1 user:ada on port, 2026", "> Why?\\u{1b}[2J\n", "> user:bob\n"] {
             assert_eq!(all.matches(part).count(), 5, "{all}");
         }
-        let latest = format_comments(&comments, &own, Comments::Latest);
+        let latest = format_comments(&comments, &own, &[], Comments::Latest);
         assert!(latest.contains("2 earlier") && latest.lines().count() == 7, "{latest}");
     }
 }

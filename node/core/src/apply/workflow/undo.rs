@@ -61,7 +61,12 @@ pub(crate) fn check_undo_available<V: StateView>(
     lineage: &Lineage,
 ) -> ApplyResult<Timestamp, V> {
     if let Some(undone) = &request.undone {
-        Err(undo_unavailable(format!("{} undid it at {}", undone.by, undone.at)))?;
+        let by = if undone.by == Principal::operator() {
+            "the operator".to_owned()
+        } else {
+            undone.by.to_string()
+        };
+        Err(undo_unavailable(format!("{by} undid it at {}", undone.at)))?;
     }
     if request.published_at().is_none() {
         Err(undo_unavailable(format!(
