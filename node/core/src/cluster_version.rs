@@ -93,7 +93,8 @@ pub enum Feature {
     Places,
     /// A revert records which request it takes back.
     RecordedReverts,
-    /// A request needs no approval under `minApprovers: 0`, and a new cluster can have an owner.
+    /// A request needs no approval under `minApprovers: 0`, and a new cluster can have an owner. A new namespace's
+    /// looser workflow waits in a governance request.
     UnreviewedRequests,
 }
 

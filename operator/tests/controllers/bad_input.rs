@@ -133,13 +133,6 @@ async fn namespace_rejected_by_nodes_reports_field() {
             "BelowFloor",
             "workflow.requireApproval",
         ),
-        (
-            "instant",
-            "/teams/d",
-            json!({"workflow": {"rollback": "instant"}}),
-            "LooseningNeedsApproval",
-            "rollback",
-        ),
     ] {
         world.create_namespace_with(name, path, "platform", overrides).await;
         let stalled = world.wait_namespace(name, "Stalled").await;

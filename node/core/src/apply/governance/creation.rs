@@ -12,9 +12,7 @@ use crate::audit::AuditAction;
 use crate::cluster_version::{BindingVersion, Feature};
 use crate::deploy_scope::{DEPLOYS_LABEL, DeployScopes};
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{
-    ConfigNamespace, Governance, NamespaceSettings, effective_retention, effective_workflow, iter_lineage,
-};
+use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, effective_retention, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::Actor;
 use crate::publish_request::GovernanceChange;
@@ -28,7 +26,7 @@ use super::{final_folders, initial_roles};
 
 /// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin, accepted deploys and
 /// `workflow.pullRequests` go into a governance request. So does every loosening at a path that was in use before,
-/// since its readers and its history remain.
+/// since its readers and its history remain, and every loosening beside a workflow that is looser than inherited.
 pub(crate) fn create_namespace<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
@@ -41,7 +39,10 @@ pub(crate) fn create_namespace<V: StateView>(
     check_path_is_not_key(context, desired.path)?;
     let governance = &desired.settings.governance;
     check_workflow_in_hierarchy(context, desired.path, None, governance.workflow, ancestors)?;
-    if let Some(detail) = rules::find_inherited_workflow_loosening(governance, ancestors, context.cluster()?) {
+    let workflow_loosening = rules::find_inherited_workflow_loosening(governance, ancestors, context.cluster()?);
+    if let Some(detail) = &workflow_loosening
+        && !context.has(Feature::UnreviewedRequests)
+    {
         Err(loosening_needs_approval(format!(
             "{detail}; create it with the inherited settings, then request this change"
         )))?;
@@ -82,7 +83,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let cuts_off_readers = !governance.inherit
         && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
-    let is_looser = shortens_all_copies(governance, ancestors) || drops_approvers(governance, ancestors);
+    let is_looser = shortens_all_copies(governance, ancestors) || workflow_loosening.is_some();
     let reason = if is_recreated || cuts_off_readers || is_looser {
         let cause = if is_recreated {
             "existed before"
@@ -137,12 +138,6 @@ pub(crate) fn create_namespace<V: StateView>(
 fn shortens_all_copies(governance: &Governance, ancestors: &Lineage) -> bool {
     let own = governance.history_retention.filter(|own| own.all_copies);
     rules::retention_loosening(effective_retention(iter_lineage(ancestors)), own).is_some()
-}
-
-/// Whether a new namespace has `minApprovers: 0`, and would not inherit that.
-fn drops_approvers(governance: &Governance, ancestors: &Lineage) -> bool {
-    governance.workflow.is_some_and(|own| own.min_approvers == 0)
-        && effective_workflow(iter_lineage(ancestors)).min_approvers > 0
 }
 
 /// Takes out of the settings of the new `namespace` whatever an update of an inheriting one would need approval for.

@@ -198,7 +198,11 @@ pub(crate) fn find_inherited_workflow_loosening(
     cluster: &ClusterRecord,
 ) -> Option<String> {
     let inherited = effective_workflow(iter_lineage(ancestors));
-    let effective = new.workflow.map_or(inherited, |own| own.merge_strictest(inherited));
+    let mut effective = new.workflow.map_or(inherited, |own| own.merge_strictest(inherited));
+    // Unlike any other number, 0 overrides the inherited one.
+    if new.workflow.is_some_and(|own| own.min_approvers == 0) {
+        effective.min_approvers = 0;
+    }
     let opens = match (inherited.channels, effective.channels) {
         (Some(old_channels), Some(new_channels)) => channel_loosenings(old_channels, new_channels).next(),
         // By default only the managing channel is open, so opening both is a loosening.
