@@ -124,4 +124,8 @@ async fn workload_moves_to_its_own_path_with_its_hotfix_and_merge_base() {
 
     deploy(&terminal, "worker", "2");
     wait_for(&terminal, &content, "hotfix 2").await;
+
+    // The new path inherits the keys of the old one, and does not block its deploys.
+    deploy(&terminal, "web", "2");
+    wait_for(&terminal, &get("configmap web", "{.data.LEVEL} {.data.SIZE}"), "info 2").await;
 }

@@ -172,7 +172,9 @@ fn check_needs_no_approval<V: StateView>(
                 )
             })?;
             let name = path_or_placeholder(view, Some(caller));
-            Some(format!("{name} inherits it and has workflow.protectInherited"))
+            Some(format!(
+                "{name} inherits it and has workflow.protectInherited (its admins can set that to false)"
+            ))
         });
     cause.map_or(Ok(()), |cause| {
         Err(Rejection::ApprovalRequired {

@@ -159,6 +159,15 @@ impl Workflow {
         ..Self::REVIEWED
     };
 
+    /// Whether `protectInherited: false` is all that this workflow sets.
+    pub fn only_turns_protection_off(self) -> bool {
+        let unprotected = Self {
+            protect_inherited: Some(false),
+            ..Self::INHERITED
+        };
+        self == unprotected
+    }
+
     /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` and `auto_undo` are
     /// defaults, so the one in `self` wins if it is set.
     #[must_use]

@@ -116,9 +116,14 @@ fn without_rollouts(projections: &[Projection]) -> Vec<Projection> {
 }
 
 fn remove_auto_undo(workflow: &Workflow) -> Option<Value> {
-    let only_undo = json!({"autoUndo": true, "defaultUndoWindow": workflow.default_undo_window});
+    let mut only_undo = json!({"autoUndo": true, "defaultUndoWindow": workflow.default_undo_window});
     if json!(workflow) == only_undo {
         return Some(remove("/spec/workflow"));
+    }
+    // The namespace outlives its object, and would otherwise block the deploys to the path above.
+    only_undo["protectInherited"] = json!(false);
+    if json!(workflow) == only_undo {
+        return Some(add("/spec/workflow", json!({"protectInherited": false})));
     }
     (workflow.auto_undo == Some(true)).then(|| remove("/spec/workflow/autoUndo"))
 }

@@ -8,6 +8,7 @@ mod access;
 mod capacity;
 mod deploys;
 mod first_values;
+mod inheritance;
 mod readopt;
 mod reconnect;
 mod repository;
@@ -175,6 +176,7 @@ fn plan_config_namespace(
     }
     let mut fresh = config_namespace::desired(input, None, None, restores_projection)?;
     fresh.spec.projections.extend_from_slice(&plan.adoptions);
+    inheritance::let_deploys_pass(input, state, &mut desired, &mut fresh, &mut plan.notes);
     plan.has_other_settings = desired.spec != fresh.spec;
     plan.setup.extend(Write::between(existing, &desired));
     Ok(desired)

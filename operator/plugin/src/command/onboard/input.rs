@@ -191,6 +191,8 @@ pub(super) struct Input {
     pub(super) permanent_keys: Vec<String>,
     /// The undo window for the team's edits; `None` if the workflow may not allow it.
     pub(super) undo_window: Option<Period>,
+    /// Whether the path or an ancestor sets `workflow.protectInherited: true`.
+    pub(super) must_protect_inherited: bool,
     pub(super) token_issuer: TokenIssuer,
 }
 

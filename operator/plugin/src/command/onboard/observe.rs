@@ -167,7 +167,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let is_unreviewed = is_root_admin && !args.approve && cluster.as_ref().is_ok_and(is_review_off);
     let mut admin_paths = Vec::from_iter(is_root_admin.then(NamespacePath::root));
     let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));
-    let mut permanent_keys = Vec::new();
+    let (mut permanent_keys, mut must_protect_inherited) = (Vec::new(), false);
     let stored = match cluster {
         Ok(cluster) => Box::pin(read_from_nodes(connection, &cluster, args)).await,
         Err(failure) => Err(failure),
@@ -176,7 +176,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         Ok(stored) => {
             existing_paths.extend(stored.paths);
             admin_paths.extend(stored.admin_paths);
-            permanent_keys = stored.permanent_keys;
+            (permanent_keys, must_protect_inherited) = (stored.permanent_keys, stored.must_protect_inherited);
             (live_digests, undo_window) = (stored.live_digests, stored.undo_window);
         }
         // Whether the user is an admin is then left to the nodes, and the object's status gives their answer.
@@ -205,6 +205,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         live_digests,
         permanent_keys,
         undo_window,
+        must_protect_inherited,
         token_issuer: if args.reader {
             token_issuer(connection).await
         } else {
@@ -448,6 +449,7 @@ struct Stored {
     live_digests: BTreeMap<String, Digest>,
     permanent_keys: Vec<String>,
     undo_window: Option<Period>,
+    must_protect_inherited: bool,
 }
 
 async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args: &Onboard) -> Result<Stored, Failure> {
@@ -463,6 +465,9 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         permanent_keys.extend(permanent.own_values().map(|live| live.key.to_string()));
     }
     let lineage = listed.iter().filter(|view| is_within(&args.path, &view.path));
+    // The effective settings also cover the ancestors that the user cannot read.
+    let mut effective = lineage.clone().filter_map(|view| view.effective.as_ref());
+    let must_protect_inherited = effective.any(|it| it.workflow.protect_inherited == Some(true));
     let workflows: Vec<_> = lineage.filter_map(|view| view.settings.governance.workflow).collect();
     let defaults = workflows.iter().filter_map(|it| it.default_undo_window);
     let limits = workflows.iter().filter_map(|it| it.max_undo_window);
@@ -485,10 +490,12 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         live_digests,
         permanent_keys,
         undo_window,
+        must_protect_inherited,
     })
 }
 
-/// Projections give the operator a role and the namespace a label, and both outlive the `ConfigNamespace`.
+/// Projections give the operator a role and the namespace a label, and both outlive the `ConfigNamespace`. So does
+/// `protectInherited: false`, which the deploys to the path above still need.
 fn has_only_projection_settings(settings: &NamespaceSettings) -> bool {
     let mut expected = Governance::inherited();
     expected
@@ -496,6 +503,7 @@ fn has_only_projection_settings(settings: &NamespaceSettings) -> bool {
         .insert(Role::Viewer, BTreeSet::from([Principal::operator()]));
     let mut governance = settings.governance.clone();
     governance.roles.retain(|_, subjects| !subjects.is_empty());
+    governance.workflow = governance.workflow.filter(|it| !it.only_turns_protection_off());
     let labels = [false, true].map(formats_label);
     governance == expected
         && settings.display_name.is_none()

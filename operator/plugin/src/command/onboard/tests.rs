@@ -57,6 +57,7 @@ fn input(line: &str) -> Input {
         live_digests: BTreeMap::new(),
         permanent_keys: Vec::new(),
         undo_window: Some(Period::from_secs(3600)),
+        must_protect_inherited: false,
         token_issuer: TokenIssuer::Url("https://kubernetes.default.svc".to_owned()),
     }
 }

@@ -17,7 +17,7 @@ use confman_translate::adoption::{self, NEXT_OWNER_ANNOTATION};
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::access;
+use super::{access, inheritance};
 use crate::command::onboard::config_namespace;
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
@@ -99,6 +99,7 @@ fn declare(
     desired.spec.projections.clone_from(&origin.projections);
     let mut fresh = config_namespace::desired(input, None, None, false)?;
     fresh.spec.projections.clone_from(&origin.projections);
+    inheritance::let_deploys_pass(input, state, &mut desired, &mut fresh, &mut plan.notes);
     plan.has_other_settings = desired.spec != fresh.spec;
     let reference = workload.reference();
     let record = Record {

@@ -63,6 +63,35 @@ fn keys_leave_the_config_set_unpruned_once_deploys_are_accepted() {
 }
 
 #[test]
+fn new_path_below_the_teams_own_lets_its_deploys_pass() {
+    let parent = json!({"metadata": {"name": "teams"}, "spec": {"clusterRef": {"name": "demo"}, "path": "/teams"}});
+    for (has_parent, must_protect, workflow) in [
+        (true, false, json!({"protectInherited": false})),
+        (true, true, json!(null)),
+        (false, false, json!(null)),
+    ] {
+        let (mut objects, mut input) = (at_version_7(), input(ACCEPT));
+        input.must_protect_inherited = must_protect;
+        let plan = |objects: &Objects| {
+            let mut state = objects.state();
+            if has_parent {
+                state.ancestors = vec![serde_json::from_value(parent.clone()).expect("an object")];
+            }
+            super::plan(&input, &state).expect("a plan")
+        };
+        let first = plan(&objects);
+        assert_eq!(
+            first.notes.concat().contains("deploys to /teams are denied"),
+            must_protect
+        );
+        objects.write(first.setup);
+        assert_eq!(objects.spec()["workflow"], workflow);
+        let second = plan(&objects);
+        assert!(second.setup.is_empty() && !second.has_other_settings);
+    }
+}
+
+#[test]
 fn deployer_raises_the_question_unless_the_flag_answers_it() {
     let mut objects = at_version_7();
     objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "argocd-controller"}]);
