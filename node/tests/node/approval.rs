@@ -9,5 +9,6 @@ mod inbox;
 mod previews;
 pub(crate) mod pull_requests;
 mod revisions;
+mod unreviewed;
 mod warnings;
 pub(crate) mod workflow;

@@ -12,7 +12,7 @@ use confman_core::namespace::{Governance, schema_lineage};
 use confman_core::principal::Actor;
 use confman_core::proposal::{
     AddComment, AddStampKey, Command, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, IssueApiKey,
-    OpenRequest, Precondition, PutDraft, PutNamespace, PutSchema, RevokeApiKey, RollBackEntry, SetIdentity,
+    OpenRequest, Precondition, PutDraft, PutNamespace, PutSchema, ResetTime, RevokeApiKey, RollBackEntry, SetIdentity,
     UpdateEntryMetadata,
 };
 use confman_core::publish_request::{Operation, PublishRequest, RequestSpec};
@@ -125,6 +125,7 @@ impl Step<'_> {
                 key: self.stamp_key(world, self.target),
             }),
             "identifies" => self.set_identity(world, actor),
+            "resets" => Command::ResetTime(ResetTime { actor, time: world.now }),
             "issues" => self.issue(actor),
             "revokes" => Command::RevokeApiKey(RevokeApiKey {
                 actor,

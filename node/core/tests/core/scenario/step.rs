@@ -298,6 +298,9 @@ impl<'a> Step<'a> {
             initialise.delegations = self.delegations().unwrap_or_default();
             initialise.history_retention = self.retention();
             initialise.identity.owner = self.option("owner").map(subject);
+            if let Some(name) = self.option("preset") {
+                initialise.identity.preset = serde_json::from_value(name.into()).ok();
+            }
         }
         command
     }

@@ -323,3 +323,14 @@ async fn publication_lists_written_and_deleted_files() {
     let last = listed.await.expect("a list").pop().expect("the deploy");
     assert_eq!(json!([last.keys, last.deleted_keys]), json!([["web¦b"], ["web¦a"]]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deploy_above_unprotected_child_has_no_warning() {
+    let workflow = json!({"requireApproval": true, "minApprovers": 1, "protectInherited": false, "warnings": "deny"});
+    let site = accepting(json!({"workflow": workflow}), false).await;
+    let child = format!("{}/worker", site.paths[REGION]);
+    site.tree.create(&child, json!({})).await.assert_status(200);
+    let request = deploy(&site, 1, &[("a", Some("old"), "new")]);
+    assert_eq!(dry_run(&site, &request).await, DeployVerdict::Accepted);
+    assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
+}
