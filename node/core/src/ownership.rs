@@ -3,7 +3,7 @@
 
 use crate::identity::Identity;
 use crate::obstacles::{MIN_ROOT_ADMINS, count_people};
-use crate::principal::Principal;
+use crate::principal::{Actor, Principal};
 
 /// Begins the comment of `cluster.initialised` in a cluster with an owner.
 pub const REVIEW_IS_OFF: &str = "review is off: ";
@@ -22,15 +22,11 @@ pub(crate) fn find_conflict(admins: &[&Principal], identity: &Identity) -> Optio
     if are_two_people(admins.iter().copied(), identity) {
         return None;
     }
-    let person = identity.resolve_person(owner);
-    if !admins.iter().any(|admin| identity.is_owner(admin)) {
+    let actor = identity.resolve_actor(&Actor::new(owner.clone()));
+    if !actor.subjects().any(|subject| admins.contains(&subject)) {
         return Some(format!(
-            "the owner {owner} must remain an admin of / until two people are"
-        ));
-    }
-    if identity.aliases.contains_key(owner) && !admins.contains(&&person) {
-        return Some(format!(
-            "the owner {owner} is an alias of {person}, who must be an admin of / too"
+            "the owner {owner} must remain an admin of / until two people are; list {} among the admins",
+            actor.principal
         ));
     }
     let others = admins.iter().copied().filter(|admin| !identity.is_owner(admin));

@@ -346,7 +346,7 @@ pub(crate) fn meets_rule(
 }
 
 /// Returns whether the requester and the approvers of `request` could lift a freeze of the first namespace of `lineage`:
-/// two of them are its admins, and one is an admin of its parent.
+/// two of them are its admins, and one is an admin of its parent. The owner's request needs nobody else.
 pub(crate) fn could_lift_freeze(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -373,7 +373,9 @@ fn admins_missing_to_lift_freeze(
         candidates.count(&is_admin).0.len()
     };
     let above = parent_lineage(lineage).unwrap_or(lineage);
-    [(2_usize, lineage), (1, above)].map(|(needed, lineage)| needed.saturating_sub(admins_of(lineage)))
+    let is_by_owner = identity.is_owner(&request.requested_by);
+    let own: usize = if is_by_owner { 1 } else { 2 };
+    [(own, lineage), (1, above)].map(|(needed, lineage)| needed.saturating_sub(admins_of(lineage)))
 }
 
 fn native_candidates<'a>(request: &'a PublishRequest, identity: &'a Identity) -> Candidates<'a> {

@@ -257,6 +257,24 @@ pub(super) fn check_overrides_no_activation<V: StateView>(
     }
 }
 
+/// Rejects publishing `request` without review if it would replace or override an active standby change, as a direct
+/// write may not.
+pub(super) fn check_request_keeps_activations<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+) -> ApplyResult<(), V> {
+    let namespace = &request.namespace;
+    for change in request.effective_changes() {
+        let key = change.key;
+        check_replaces_no_activation(context, namespace, key, context.last_version(namespace, key)?)?;
+        if change.value.is_some() && context.live_head(namespace, key)?.is_none() {
+            check_overrides_no_activation(context, lineage, key)?;
+        }
+    }
+    Ok(())
+}
+
 /// Rejects narrowing the rollout of `namespace` to the scope `next` while that would release a failed change, now or at
 /// an expiry.
 pub(super) fn check_rollout_can_go(namespace: &ConfigNamespace, next: Option<RolloutScope>) -> Result<(), Rejection> {

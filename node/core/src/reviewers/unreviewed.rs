@@ -17,23 +17,23 @@ impl PublishRequest {
         self.required_approvals == 0 && !self.is_admin_recovery()
     }
 
-    /// Lets this new request skip review if it needs none. Its `effect` must be recorded already.
-    ///
-    /// The leader then publishes it like any request whose hold has ended, so that no check has a second path.
-    pub(crate) fn skip_review_if_allowed(
-        &mut self,
+    /// Returns whether the rules ask for no review of this new request. Its `effect` must be recorded already.
+    pub(crate) fn may_skip_review(
+        &self,
         lineage: &[Arc<ConfigNamespace>],
         effect: Option<&Effect>,
         cluster: &ClusterRecord,
-    ) {
-        if self.state == RequestState::PendingReview
+    ) -> bool {
+        self.state == RequestState::PendingReview
             && needs_no_review(self, lineage, &cluster.identity)
             && effect.is_none_or(|effect| effect.required_approvals(cluster) == 0)
-        {
-            self.required_approvals = 0;
-            self.state = RequestState::Approved;
-            self.is_held = !self.waits_for_publisher && !self.is_standby();
-        }
+    }
+
+    /// Leaves it to the leader to publish this request like any whose hold has ended, so that no check has a second path.
+    pub(crate) fn skip_review(&mut self) {
+        self.required_approvals = 0;
+        self.state = RequestState::Approved;
+        self.is_held = !self.waits_for_publisher && !self.is_standby();
     }
 }
 

@@ -117,7 +117,9 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
     }
-    request.skip_review_if_allowed(lineage, effect.as_ref(), context.cluster()?);
+    if request.may_skip_review(lineage, effect.as_ref(), context.cluster()?) {
+        request.skip_review();
+    }
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &current.path);
     let event = event.caller(caller, groups).for_request(&request);

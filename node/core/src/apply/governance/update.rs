@@ -17,6 +17,7 @@ use crate::state::StateView;
 
 use super::base::weakens_other_rules;
 use super::change::{DesiredNamespace, declared_outcome, write_namespace};
+use super::owner::check_object_allows_review;
 use super::request::{
     has_same_effect, open_governance_request, open_settings_requests, pending_outcome_of, ungranted_loosenings,
     withdraw_replaced_request,
@@ -33,6 +34,14 @@ pub(crate) fn update_namespace<V: StateView>(
     let caller = desired.caller;
     authorize(&caller.actor, Action::Govern, lineage, desired.path)?;
     check_update(context, current, desired.settings, ancestors)?;
+    if desired.path.is_root() {
+        let root = ConfigNamespace {
+            claim: desired.claim(),
+            settings: desired.settings.clone(),
+            ..ConfigNamespace::clone(current)
+        };
+        check_object_allows_review(context.cluster()?, &root)?;
+    }
     let (before, after) = (&current.settings.governance, &desired.settings.governance);
     rules::check_new_schema(context, &caller.actor, Some(before), after)?;
     rules::check_new_approver_rules(

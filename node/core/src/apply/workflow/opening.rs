@@ -15,7 +15,7 @@ use crate::apply::folders::check_folder_owners;
 use crate::apply::inheritance::compute_effect;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
-use crate::apply::unsettled::{check_request_reveals_settled_values, search};
+use crate::apply::unsettled::{check_request_keeps_activations, check_request_reveals_settled_values, search};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict, rules_for_key};
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
@@ -130,8 +130,29 @@ pub(crate) fn open_request<V: StateView>(
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
-    request.skip_review_if_allowed(lineage, effect.as_ref(), context.cluster()?);
+    if request.may_skip_review(lineage, effect.as_ref(), context.cluster()?)
+        && !displaces_activation(context, &request, lineage)?
+    {
+        request.skip_review();
+    }
     store_request(context, caller, lineage, request, earlier)
+}
+
+/// Returns whether `request` needs a review because of an active standby change. One for later does not, since the
+/// activation may have ended by then.
+fn displaces_activation<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+) -> ApplyResult<bool, V> {
+    if request.is_standby() || request.terms.publish_at.is_some_and(|due| due > context.time) {
+        return Ok(false);
+    }
+    match check_request_keeps_activations(context, request, lineage) {
+        Ok(()) => Ok(false),
+        Err(ApplyError::Rejected(_)) => Ok(true),
+        Err(fault @ ApplyError::Storage(_)) => Err(fault),
+    }
 }
 
 /// Corrects which keys count as unchanged, since the value that is live now may not be the one that the request replaces.

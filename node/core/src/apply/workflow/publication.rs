@@ -11,7 +11,9 @@ use crate::apply::governance::enact;
 use crate::apply::governance::owner;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
-use crate::apply::unsettled::{check_request_reveals_settled_values, check_urgent_carries_no_new_failure};
+use crate::apply::unsettled::{
+    check_request_keeps_activations, check_request_reveals_settled_values, check_urgent_carries_no_new_failure,
+};
 use crate::apply::validation::{
     ValidationTarget, check_governance_verdict, check_protected, check_verdict, rules_for_key,
 };
@@ -120,6 +122,9 @@ fn publish_keys<V: StateView>(
         verdict,
         effect,
     } = publication;
+    if request.is_unreviewed() && request.activates().is_none() {
+        check_request_keeps_activations(context, request, lineage)?;
+    }
     check_replaces_nothing_unseen(context, request)?;
     check_urgent_carries_no_new_failure(context, request)?;
     let values = request.effective_changes().map(|change| (change.key, change.value));
@@ -288,7 +293,7 @@ fn apply_governance_change<V: StateView>(
             revision: context.position.index,
         });
     }
-    owner::turn_review_on_if_possible(context, journal)
+    owner::turn_review_on_if_possible(context, journal, request)
 }
 
 fn namespace_missing_rejection(request: &PublishRequest) -> Rejection {

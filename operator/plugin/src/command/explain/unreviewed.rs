@@ -56,7 +56,8 @@ fn advise(path: &NamespacePath, workflow: Workflow, requester: &str) -> String {
     } else {
         format!(
             "{path} publishes a request at once only if its requester has the role publisher, and no approver rule, protected \
-             descendant or final key needs an approval. An admin can grant {requester} that role, or change those rules."
+             descendant or final key needs an approval. An admin can grant {requester} that role, or change those rules. \
+             A key that an active standby change has set needs a review too: end the activation with `activate NAME --end`."
         )
     };
     format!("{remedy} Then withdraw this request, and submit it again.")

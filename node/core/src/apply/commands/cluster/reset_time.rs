@@ -41,7 +41,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ResetTime)
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     // Released clients cannot read an audit log with a new action.
     let event = AuditEventBuilder::new(AuditAction::ClusterGoverned, caller.principal(), &root).caller(&caller, groups);
-    let first = if cluster.identity.is_owner(&caller.login) {
+    // A verifier knows no aliases, so the audit event must name the owner.
+    let owner = cluster.identity.owner.as_ref();
+    let first = if owner.is_some_and(|owner| caller.principal_and_login().contains(owner)) {
         Some(caller.principal().clone())
     } else {
         other_admin_who_asked(context, &caller, &lineage)?
