@@ -24,7 +24,7 @@ use confman_replication::write::{RetryAction, RetryPolicy, WriteAttempt, WriteRe
 use confman_store::types::NodeId;
 use confman_store::{EncodedProposal, Member, StoreStats, TypeConfig};
 use futures::StreamExt as _;
-use futures::stream::BoxStream;
+use futures::stream::{BoxStream, FuturesOrdered};
 use openraft::async_runtime::WatchReceiver as _;
 use opentelemetry::trace::SpanKind;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -207,13 +207,16 @@ impl Proposer {
     pub async fn propose_as_leader(&self, command: Command) -> Result<WriteResult, ProposeError> {
         let name = metrics::command_name(&command);
         let started = Instant::now();
-        let result = self.append_internal(command).await;
+        let result = match self.try_acquire_write_permit() {
+            Ok(_permit) => self.append_internal(command).await,
+            Err(error) => Err(error),
+        };
         self.inner.metrics.record_proposal(name, &result, started.elapsed());
         result
     }
 
+    /// The caller must hold a write permit.
     async fn append_internal(&self, command: Command) -> Result<WriteResult, ProposeError> {
-        let _permit = self.try_acquire_write_permit()?;
         let proposal = Proposal {
             proposed_at: now(),
             trace_id: None,
@@ -230,11 +233,19 @@ impl Proposer {
         let Ok(permits) = Arc::clone(&self.inner.write_permits).try_acquire_many_owned(count) else {
             return futures::stream::iter(vec![WriteAttempt::Overloaded; writes.len()]).boxed();
         };
+        let are_direct = writes
+            .iter()
+            .all(|(proposal, _)| matches!(proposal.command, Command::PutEntry(_) | Command::DeleteEntry(_)));
         let pending: Vec<_> = writes
             .into_iter()
             .map(|(proposal, span)| self.append_and_publish(proposal, span))
             .collect();
-        let results = futures::stream::iter(pending).then(|result| result);
+        // Direct writes proceed without being polled. An unreviewed request gets its second log entry only when it is.
+        let results = if are_direct {
+            futures::stream::iter(pending).then(|result| result).left_stream()
+        } else {
+            pending.into_iter().collect::<FuturesOrdered<_>>().right_stream()
+        };
         results
             .inspect(move |_| {
                 // Hold the permits until the last result.

@@ -2,6 +2,8 @@
 //!
 //! If that fails, the caller gets the open request, and scheduled publishing tries again.
 
+use std::time::Instant;
+
 use confman_core::ids::RequestId;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, Proposal, PublishHeld};
@@ -9,6 +11,7 @@ use confman_core::publish_request::{GovernanceChange, PublishRequest, RequestSta
 use confman_replication::write::{WriteAttempt, WriteResult};
 
 use super::Proposer;
+use crate::telemetry::metrics::command_name;
 use crate::telemetry::spans::Span;
 
 impl Proposer {
@@ -61,7 +64,11 @@ impl Proposer {
             verdict: None,
             refusal: None,
         });
-        let position = self.propose_as_leader(command).await.ok()?.position;
+        let (name, started) = (command_name(&command), Instant::now());
+        // The submission still holds its write permit.
+        let result = self.append_internal(command).await;
+        self.inner.metrics.record_proposal(name, &result, started.elapsed());
+        let position = result.ok()?.position;
         // Scheduled publishing may have been faster, so the state counts, and not this command's outcome.
         let request = self.read_request(id)?;
         let verdict = if matches!(submitted, Outcome::Request(_)) {
