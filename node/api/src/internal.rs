@@ -46,6 +46,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, LogPosition, RequestId, Timestamp};
 use confman_core::namespace::{HistoryRetention, Workflow};
 use confman_core::principal::Principal;
+use confman_core::warning::Warning;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -76,6 +77,18 @@ pub struct CommandResponse<T> {
     pub outcome: T,
     /// Term and index of the log entry.
     pub position: LogPosition,
+}
+
+/// The response to a submitted request: a [`CommandResponse`] with warnings.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SubmitResponse {
+    /// The result of applying the command.
+    pub outcome: Outcome,
+    /// Term and index of the log entry.
+    pub position: LogPosition,
+    /// The warnings about an unreviewed request, which cannot be read once it is published.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Warning>,
 }
 
 /// A complete list. Internal lists are bounded by the cluster's own limits, and so are not paginated.

@@ -16,7 +16,7 @@ use crate::cluster::{LeaderView, MembershipBody, MembershipView, TransferBody};
 use crate::internal::{
     ClusterGovernanceStatus, CommandResponse, ConfigNamespace, DeclareNamespace, GovernCluster, InitialiseRequest,
     Items, NodeStatus, PublishRequestView, RegisterStampKey, ReleaseNamespace, RequestPage, RequestReference,
-    RequestState, RetireStampKey, ReviewRequest, StampKey, SubmitRequest, WithdrawRequest,
+    RequestState, RetireStampKey, ReviewRequest, StampKey, SubmitRequest, SubmitResponse, WithdrawRequest,
 };
 
 /// Page size when listing publish requests. Each `RequestReference` is under a kilobyte.
@@ -158,6 +158,11 @@ impl OperatorClient {
 
     /// Submits a publish request. Idempotent by request ID.
     pub async fn submit(&self, body: &SubmitRequest) -> Result<CommandResponse<Outcome>, ClientError> {
+        self.write(Method::POST, "/internal/v1/publish-requests", body).await
+    }
+
+    /// Like [`Self::submit`], and also returns the warnings about an unreviewed request.
+    pub async fn submit_with_warnings(&self, body: &SubmitRequest) -> Result<SubmitResponse, ClientError> {
         self.write(Method::POST, "/internal/v1/publish-requests", body).await
     }
 

@@ -7,7 +7,7 @@ use axum::body::Body;
 use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_api::internal::{
     ClusterGovernance, ClusterGovernanceStatus, CommandResponse, InitialiseRequest, Items, NodeStatus, RequestPage,
-    RequestReference,
+    RequestReference, SubmitResponse,
 };
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
@@ -182,7 +182,15 @@ pub async fn submit(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
         &stamp.user,
         Some([stamp.kubernetes_namespace.as_str(), stamp.name.as_str()]),
     );
-    propose(app, Command::SubmitRequest(command), origin).await
+    let command = Command::SubmitRequest(command);
+    let warnings = publish_requests::unreviewed::warnings_before_write(app, None, &command).await;
+    let CommandResponse { outcome, position } = to_command_response(app.proposer.propose(command, origin).await)?;
+    let response = SubmitResponse {
+        outcome,
+        position,
+        warnings,
+    };
+    write::json_response(StatusCode::OK, &response, position.index)
 }
 
 /// Lists one page of the publish requests in a given state, ordered by ID.
@@ -345,12 +353,17 @@ pub(super) async fn propose(app: &App, command: Command, origin: WriteOrigin) ->
 }
 
 fn outcome_response(result: Result<WriteResult, ProposeError>) -> Result<Response<Body>, Problem> {
+    let response = to_command_response(result)?;
+    write::json_response(StatusCode::OK, &response, response.position.index)
+}
+
+fn to_command_response(result: Result<WriteResult, ProposeError>) -> Result<CommandResponse<Outcome>, Problem> {
     let WriteResult { position, verdict } = result.map_err(|error| propose_problem(&error))?;
     let mut outcome = verdict.map_err(Problem::from_rejection)?;
     if let Outcome::Request(request) = &mut outcome {
         redact_for_operator(request);
     }
-    write::json_response(StatusCode::OK, &CommandResponse { outcome, position }, position.index)
+    Ok(CommandResponse { outcome, position })
 }
 
 /// Removes the data that the operator may not see from `request`, such as a value taken from a draft.

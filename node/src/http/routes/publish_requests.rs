@@ -19,6 +19,7 @@ mod review;
 pub(in crate::http) mod revisions;
 mod settings;
 mod unreached;
+pub(super) mod unreviewed;
 
 use axum::body::Body;
 use confman_api::approval_status::PullRequestsView;

@@ -10,7 +10,7 @@ use confman_core::proposal::{Command, RollBackEntry};
 use confman_core::publish_request::PublishRequest;
 use http::{Response, StatusCode};
 
-use super::publish_requests::view_after_write;
+use super::publish_requests::unreviewed::{view_after_submission, warnings_before_write};
 use super::write::{self, IncomingWrite};
 pub use crate::compat::http_routes_rollback::*;
 use crate::http::App;
@@ -66,9 +66,11 @@ async fn propose(
         comment: rollback.comment,
         verdict: None,
     });
+    let request_warnings = warnings_before_write(app, Some(ctx.authenticated()?), &command).await;
     let result = write::propose(app, incoming, command).await?;
     if let Outcome::Request(request) = &result.outcome {
-        let view = view_after_write(app, ctx, PublishRequest::clone(request), result.index).await?;
+        let view =
+            view_after_submission(app, ctx, PublishRequest::clone(request), result.index, request_warnings).await?;
         return write::json_response(StatusCode::ACCEPTED, &view, result.index);
     }
     let mut view = write::written_view(target, &result.outcome)?;

@@ -186,3 +186,16 @@ async fn restore_for_two_root_admins_turns_review_on() {
         .assert_status(200);
     assert_eq!(read(&ada, "rate").await["value"], 2);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn operator_gets_the_warnings_of_a_published_request() {
+    let ready = Cluster::start(Settings::nodes(1)).ready(|body| body.identity.owner = Some(Principal::user("root")));
+    let cluster = ready.await;
+    cluster.declare("app", "/app", &[]).await;
+    let operator = cluster.operator_client(0);
+    for (id, value, expected) in [("first", "80", 0), ("second", "true", 1)] {
+        let command = cluster.stamper.submit(id, "root", "app", "port", value);
+        let response = operator.submit_with_warnings(&command).await.expect("root may submit");
+        assert_eq!(response.warnings.len(), expected, "{response:?}");
+    }
+}

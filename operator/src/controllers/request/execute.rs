@@ -40,7 +40,11 @@ pub(super) async fn execute(
             let mut command = command.clone();
             let mut outcome = signer.sign(&mut command.requester).await?;
             if outcome == CommandResult::Accepted(()) {
-                outcome = record_response(client.submit(&command).await, "submit the request", &mut result)?;
+                let response = client.submit_with_warnings(&command).await;
+                if let Ok(accepted) = &response {
+                    result.warnings.clone_from(&accepted.warnings);
+                }
+                outcome = record_response(response, "submit the request", &mut result)?;
             }
             match outcome {
                 CommandResult::Accepted(()) => is_changed = true,

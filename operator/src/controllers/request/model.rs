@@ -65,7 +65,7 @@ pub(crate) struct RelayResult {
     pub refused_reviews: Vec<RefusedReview>,
     /// The schema violations that caused a rejection, if any.
     pub violations: Vec<Violation>,
-    /// The warnings that caused a rejection because the workflow denies them, if any.
+    /// The warnings that caused a rejection because the workflow denies them, or those of a new unreviewed request.
     pub warnings: Vec<Warning>,
 }
 

@@ -60,6 +60,9 @@ pub(super) fn compute_status(
         (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
         (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
             copy_from_view(request, &mut next);
+            if matches!(plan, Plan::Submit(_)) && request.state == RequestState::Published {
+                next.warnings = to_status_warnings(&result.warnings);
+            }
             next.refused_reviews.clone_from(&result.refused_reviews);
             let mut desired = state_conditions(request, result.obstacle());
             desired.extend(approvals::pull_request_condition(request));

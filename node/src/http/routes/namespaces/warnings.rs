@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use confman_api::problem::Problem;
 use confman_core::access::Action;
-use confman_core::audit::AuditAction;
+use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::cluster::ClusterRecord;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaBinding};
@@ -127,7 +127,12 @@ fn requested_schema(view: &SnapshotView<'_>, namespace: &ConfigNamespace) -> Res
     Ok(namespace.settings.governance.schema.clone())
 }
 
-fn withdrawn_requests(view: &SnapshotView<'_>, path: &NamespacePath, index: u64) -> Result<Vec<Warning>, ReadError> {
+fn events_at(
+    view: &SnapshotView<'_>,
+    path: &NamespacePath,
+    index: u64,
+    action: AuditAction,
+) -> Result<Vec<AuditEvent>, ReadError> {
     let range = AuditRange {
         from: Bound::Included(AuditPosition { index, seq: 0 }),
         to: Bound::Included(AuditPosition { index, seq: u32::MAX }),
@@ -136,13 +141,30 @@ fn withdrawn_requests(view: &SnapshotView<'_>, path: &NamespacePath, index: u64)
         walk: usize::MAX,
     };
     let page = view.audit_in_subtree(path, range, |event| {
-        if event.action == AuditAction::RequestWithdrawn {
+        if event.action == action {
             FilterAction::Keep
         } else {
             FilterAction::PassOver
         }
     })?;
-    let withdrawn = page.items.into_iter().filter_map(|event| {
+    Ok(page.items)
+}
+
+/// The log index at which the change that took effect at `index` was asked for. An unreviewed request takes two entries.
+fn submission_index(view: &SnapshotView<'_>, path: &NamespacePath, index: u64) -> Result<u64, ReadError> {
+    let updates = events_at(view, path, index, AuditAction::NamespaceUpdated)?;
+    let Some(workflow) = updates.into_iter().find_map(|event| event.workflow) else {
+        return Ok(index);
+    };
+    let request = view.request(&workflow.request_id)?;
+    let submission = request.as_ref().and_then(|request| request.steps.first());
+    Ok(submission.map_or(index, |step| step.position.index))
+}
+
+fn withdrawn_requests(view: &SnapshotView<'_>, path: &NamespacePath, index: u64) -> Result<Vec<Warning>, ReadError> {
+    let index = submission_index(view, path, index)?;
+    let events = events_at(view, path, index, AuditAction::RequestWithdrawn)?;
+    let withdrawn = events.into_iter().filter_map(|event| {
         let id = event.workflow?.request_id;
         let message = format!("this withdrew request {id} for the same settings; request what is still needed again");
         warning(Warning::REQUEST_WITHDRAWN, "settings", message)

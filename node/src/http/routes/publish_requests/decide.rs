@@ -151,7 +151,7 @@ async fn propose_and_show(
 
 /// Builds the problem for a request whose keys have changed since it was submitted. It was not reviewed against the
 /// current values, so it must be resubmitted.
-fn superseded_problem(request: &PublishRequest) -> Problem {
+pub(super) fn superseded_problem(request: &PublishRequest) -> Problem {
     let last_step = request.steps.last();
     let note = last_step.and_then(|step| step.comment.as_deref()).unwrap_or("");
     let advice = match request.key() {

@@ -21,7 +21,8 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::super::write;
-use super::{PREFIX, restore, revert, reverted, view_after_write, view_with_review};
+use super::unreviewed::{view_after_submission, warnings_before_write};
+use super::{PREFIX, restore, revert, reverted, view_with_review};
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::reply;
@@ -82,12 +83,13 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         // Boxed, so that a real submission keeps a small future.
         return Box::pin(dry_run(app, ctx, submission.namespace, command, unrecorded)).await;
     }
+    let warnings = warnings_before_write(app, Some(ctx.authenticated()?), &command).await;
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
     };
     let location = HeaderValue::try_from(format!("{PREFIX}{}", request.id));
-    let view = view_after_write(app, ctx, *request, result.index).await?;
+    let view = view_after_submission(app, ctx, *request, result.index, warnings).await?;
     let mut response = write::json_response(StatusCode::CREATED, &view, result.index)?;
     if let Ok(location) = location {
         response.headers_mut().insert(LOCATION, location);
