@@ -477,6 +477,9 @@ pub struct PublishRequestItem {
     /// True if the request was published and then undone.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub undone: bool,
+    /// True if the request recovers root admins, which takes a delay instead of approvals.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub recovers_admins: bool,
     /// For an open request with approver rules or pull requests, where `approvers` and `requiredApprovals` do not tell
     /// what is missing: the current count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -544,6 +547,7 @@ impl PublishRequestItem {
             urgent: request.terms.urgent,
             temporary: TemporaryView::from_request(request),
             undone: request.undone.is_some(),
+            recovers_admins: request.is_admin_recovery(),
             approvals: None,
             outdated: false,
             publish_at: request.terms.publish_at,

@@ -37,6 +37,12 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
+    /// Keeps the kind and the first line, and replaces the rest.
+    pub(crate) fn with_advice(&self, advice: &str) -> Self {
+        let cause = self.message.lines().next().unwrap_or_default();
+        self.kind.with_message(format!("{cause}\n{advice}"))
+    }
+
     /// Returns whether the API server refused a request because the caller lacks a permission.
     pub(crate) fn is_forbidden(&self) -> bool {
         self.message

@@ -201,6 +201,9 @@ async fn owner_can_only_be_removed_after_bootstrap() {
     let added = patch(json!({"rootAdmins": ["user:ada", "user:bob"]})).await;
     let before = governance_stamp(&added.expect("admins can be added")).statement;
     assert_denied(patch(json!({"rootAdmins": null})).await, "review is on for good");
+    for too_few in [["key:ci", "user:ada"], ["user:minikube-user", "user:ada"]] {
+        assert_denied(patch(json!({"rootAdmins": too_few})).await, "enable-review");
+    }
     let removed = patch(json!({"owner": null})).await;
     let after = governance_stamp(&removed.expect("the owner can be removed")).statement;
     assert_ne!(before.governance_digest, after.governance_digest);

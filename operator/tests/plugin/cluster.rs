@@ -58,9 +58,15 @@ impl Cluster {
 
     /// Like `owned_by`, but the node starts only with `serve`.
     pub(crate) async fn starting_for(owner: &str) -> Self {
+        Box::pin(Self::starting_with(json!({"owner": format!("user:{owner}")}))).await
+    }
+
+    /// Like `starting_for`, with the governance in `spec`.
+    pub(crate) async fn starting_with(mut spec: Value) -> Self {
         let (world, nodes) = (World::empty().await, LocalNodes::with_binary(1, None));
         let operator = world.run_operator(&nodes, true).await;
-        let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "owner": format!("user:{owner}")});
+        spec["replicas"] = json!(1);
+        spec["image"] = json!("localhost/confman-node:dev");
         let created = world.create("platform", "confmanclusters", NAME, spec).await;
         created.expect("platform may make clusters");
         Self {

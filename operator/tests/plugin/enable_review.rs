@@ -39,6 +39,7 @@ async fn owner_changes_values_alone() {
     terminal.capture("echo colour=red > app.env");
     for (arguments, shown) in [
         ("status", "Review is off: user:platform owns"),
+        ("recover", "Review is off"),
         ("whoami", "enable-review --admins"),
         ("submit shop/db pasted-by-mistake --dry-run", "would need no review"),
         ("submit shop/db pasted-by-mistake", "published as version 1"),
@@ -115,7 +116,35 @@ async fn review_is_turned_on_once_and_the_new_admin_can_approve() {
     assert_eq!(clusters.must_get("demo").await.spec.root_admins, ["user:dan"]);
     assert!(!as_owner(terminal, "status", 0, &[]).contains("Review is off"));
 
+    let binding = "rolebinding demo-root-admins-reviewer";
+    let added = terminal.capture(&format!("kubectl --context admin set subject {binding} --user former"));
+    assert_shows(&added, 0, &[]);
+    let (checks, _) = terminal.capture("kubectl confman --context platform doctor");
+    assert!(checks.contains("still include former"), "{checks}");
+    as_owner(terminal, "enable-review", 0, &["demo-root-admins-reviewer patched"]);
+    let (subjects, _) = terminal.capture(&format!(
+        "kubectl --context admin get {binding} -o jsonpath='{{.subjects[*].name}}'"
+    ));
+    assert_eq!(subjects, "dan platform");
+
     as_owner(terminal, "submit shop/limit 1", 0, &["0 of 1 approvals"]);
     let approved = terminal.capture_confirmed("kubectl confman approve --context dan");
     assert_shows(&approved, 0, &["published as version 1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refused_bootstrap_stalls_the_cluster_and_ends_onboarding() {
+    let cluster = Box::pin(Cluster::starting_with(
+        json!({"owner": "user:minikube-user", "rootAdmins": ["user:ada"]}),
+    ))
+    .await;
+    cluster.world.start_node(&cluster.nodes).await;
+    let clusters = cluster.world.api::<ConfmanCluster>("admin").await;
+    clusters.wait_condition("demo", "Stalled", "True").await;
+    as_owner(
+        &cluster.terminal(),
+        "onboard /shop --apply --timeout 1s",
+        3,
+        &["cannot start", "add a second personal account"],
+    );
 }

@@ -4,7 +4,7 @@ use std::process::Stdio;
 
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::kubernetes;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::World;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
@@ -14,7 +14,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::cluster::Cluster;
 use crate::moving::{create_workload, deploy, wait_for};
 use crate::onboarding::run_suggestion_as_bob;
-use crate::reviews::assert_shows;
+use crate::reviews::{assert_shows, screen_and_code};
 use crate::terminal::Terminal;
 
 const QUICK: &str = "--soak 1s --bake 1s --apply";
@@ -62,6 +62,13 @@ impl Shop {
         let approved = run_suggestion_as_bob(&self.terminal, &applied);
         assert_shows(&approved, 0, &[expected]);
         assert!(!approved.0.contains("you cannot"), "{approved:?}");
+    }
+
+    /// Bob approves, but Kubernetes forbids him the last step.
+    #[track_caller]
+    fn run_until_forbidden(&self, arguments: &str) {
+        let approved = run_suggestion_as_bob(&self.terminal, &self.run(arguments, "Waiting for approval"));
+        assert_shows(&approved, 3, &["is forbidden", "Your part is done", "--apply"]);
     }
 
     fn get(&self, object: &str, path: &str) -> String {
@@ -181,13 +188,13 @@ async fn approver_needs_only_confmans_roles() {
         "onboard /tools worker --editors user:dan --apply",
     ] {
         shop.settle("/shop").await;
-        shop.run_with_approval(arguments, "The first admin finishes");
+        shop.run_until_forbidden(arguments);
         shop.run(arguments, "is onboarded");
     }
     for path in ["/tools", "/shop/web", "/shop"] {
         shop.settle(path).await;
         let arguments = format!("offboard {path} --apply");
-        shop.run_with_approval(&arguments, "Your part is done");
+        shop.run_until_forbidden(&arguments);
         shop.run(&arguments, "is offboarded");
     }
     let left = shop.get("roles,rolebindings", "{.items[*].metadata.name}");
@@ -219,4 +226,62 @@ async fn edit_neither_blocks_the_next_onboarding_nor_is_reverted() {
     wait_for(&shop.terminal, &finish, "is onboarded").await;
     assert_eq!(shop.get("configset shop", "{.spec}"), before);
     shop.run("get shop/web/LEVEL", "debug");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shared_login_needs_two_approvals_once_review_is_on() {
+    let cluster = Cluster::owned_by("kubernetes-admin").await;
+    let mut shop = Box::pin(Shop::new(&cluster)).await;
+    shop.plugin = shop.plugin.replace(
+        "--context platform",
+        "--context admin --as kubernetes-admin --as-group system:masters",
+    );
+    shop.run(
+        &format!("onboard /shop web --adopt {QUICK} --timeout 10s"),
+        "is onboarded",
+    );
+    shop.settle("/shop").await;
+    shop.run("enable-review --admins bob,dan --yes", "need two approvals");
+    assert_eq!(
+        shop.get("rolebinding confman-reviewer-root-admins", "{.subjects[*].name}"),
+        "bob dan"
+    );
+
+    let second = "onboard /shop worker --adopt --accept-deploys --apply";
+    let applied = shop.run(second, "need two approvals");
+    assert_shows(
+        &run_suggestion_as_bob(&shop.terminal, &applied),
+        0,
+        &["Waiting for approval"],
+    );
+    let approve = applied
+        .lines()
+        .find(|line| line.ends_with("--approve"))
+        .expect("a command");
+    eventually("the admins finish by taking turns", async || {
+        let screens = ["dan", "bob"].map(|admin| {
+            let line = format!("{approve} --context {admin}");
+            tokio::task::block_in_place(|| screen_and_code(&shop.terminal.run_with_input(&line, "y\ny\ny"))).0
+        });
+        ensure(screens.iter().any(|it| it.contains("is onboarded")), screens.concat())
+    })
+    .await;
+    shop.run("get shop/worker/LEVEL", "info");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn owner_waits_only_briefly_for_unready_pods_or_a_freeze() {
+    let cluster = Cluster::owned_by("platform").await;
+    let shop = Box::pin(Shop::new(&cluster)).await;
+    let scaled = shop
+        .terminal
+        .capture("kubectl --context admin scale deployment web --replicas 1");
+    assert_shows(&scaled, 0, &[]);
+    shop.run(
+        &format!("onboard /shop web --adopt {QUICK} --timeout 5s"),
+        "warning: a deploy gets no canary",
+    );
+    shop.run("freeze shop", "is frozen");
+    let line = format!("{} onboard /shop worker --adopt --apply --timeout 5s", shop.plugin);
+    assert_shows(&shop.terminal.capture(&line), 3, &["frozen"]);
 }

@@ -6,6 +6,7 @@ mod argo_cd;
 mod bindings;
 mod finding;
 mod folders;
+mod former_admins;
 mod identity;
 mod inheritance;
 mod install;
@@ -39,13 +40,16 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
     let user = KubernetesUser::current(connection).await?;
     let cluster = connection.select_cluster(None).await;
     let found = cluster.as_ref().ok();
-    let (install, rbac, admission, [identity, inheritance, storage, tls, rollouts, schemas], namespace) = tokio::join!(
+    let (install, mut rbac, admission, [identity, inheritance, storage, tls, rollouts, schemas], namespace) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found, &user)),
         Box::pin(check_admission(connection, found, &user)),
         Box::pin(check_with_nodes(connection, found)),
         Box::pin(namespace::check(connection, found, args.strict)),
     );
+    if let Some(cluster) = found {
+        rbac.extend(Box::pin(former_admins::check(connection, cluster)).await);
+    }
     let has_missing_piece = namespace.iter().any(|finding| finding.status == Status::Warning);
     let sections = [
         ("Install", install),

@@ -1,6 +1,7 @@
 //! `enable-review`: adds root admins to a cluster that one owner runs, which makes the nodes turn review on for good.
 //!
 //! The roles are bound before `spec.rootAdmins` changes, so an interrupted run never leaves admins who cannot approve.
+//! Once review is on, a run only brings the roles up to date.
 
 mod admins;
 mod report;
@@ -9,10 +10,10 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use confman_api::principal::Principal;
-use confman_crds::{ConfigNamespace, ConfmanCluster};
+use confman_crds::ConfmanCluster;
 use kube::ResourceExt as _;
 
-use super::onboard::{Write, root_admin_bindings, write_all};
+use super::onboard::{AdminBinding, Write, admin_bindings_in, write_all};
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::client::nodes::NodeConnection;
@@ -32,8 +33,8 @@ const MAX_ATTEMPTS: usize = 5;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct EnableReview {
     /// The root admins to add, as `kubectl auth whoami` prints their names, or `group:NAME`. Name two people if the owner
-    /// is a shared login.
-    #[arg(long, required = true, value_name = "NAME", value_delimiter = ',', value_parser = admins::parse)]
+    /// is a shared login. Once review is on, leave this out to update the root admins' Kubernetes roles.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = admins::parse)]
     admins: Vec<Principal>,
     /// Do not prompt.
     #[arg(short, long)]
@@ -50,17 +51,24 @@ pub(crate) async fn run(connection: &Connection, args: &EnableReview) -> Result<
     // The condition `ReviewOff` is also absent while a new cluster starts, so the nodes are asked.
     let nodes = Box::pin(NodeConnection::for_cluster(connection, &cluster, None)).await?;
     let owner = nodes.whoami().await?.cluster_owner;
-    match &owner {
-        Some(owner) => {
-            check_caller(connection, &cluster, owner).await?;
-            admins::check_enough(&cluster, &args.admins)?;
-        }
-        None => admins::check_none_is_new(&cluster, &args.admins)?,
+    if let Some(owner) = &owner {
+        check_caller(connection, &cluster, owner).await?;
+        admins::check_enough(&cluster, &args.admins)?;
+    } else {
+        admins::check_none_is_new(&cluster, &args.admins)?;
+        admins::check_in_effect(&cluster)?;
     }
     let mut objects = list_all_namespaces(connection).await?;
     objects.retain(|object| refers_to(object, &cluster) && object.metadata.deletion_timestamp.is_none());
+    let mut home = Box::new(connection.clone());
+    home.namespace = cluster.namespace().unwrap_or_default();
+    let mut teams: BTreeSet<_> = objects.iter().filter_map(kube::ResourceExt::namespace).collect();
+    teams.remove(&home.namespace);
+
     if owner.is_some() {
-        *cluster = Box::pin(turn_on(connection, &cluster, &objects, args)).await?;
+        *cluster = Box::pin(turn_on(&home, &cluster, &teams, args)).await?;
+    } else {
+        Box::pin(add_admins(&home, &cluster, &teams, &[])).await?;
     }
     write(&report::render_result(&cluster, &objects))
 }
@@ -79,29 +87,25 @@ async fn check_caller(connection: &Connection, cluster: &ConfmanCluster, owner: 
 
 /// Asks, adds the admins, and returns the cluster once review is on.
 async fn turn_on(
-    connection: &Connection,
+    home: &Connection,
     cluster: &ConfmanCluster,
-    objects: &[ConfigNamespace],
+    teams: &BTreeSet<String>,
     args: &EnableReview,
 ) -> Result<ConfmanCluster, Failure> {
     let name = cluster.name_any();
-    let mut home = Box::new(connection.clone());
-    home.namespace = cluster.namespace().unwrap_or_default();
-    let mut teams: BTreeSet<_> = objects.iter().filter_map(kube::ResourceExt::namespace).collect();
-    teams.remove(&home.namespace);
-
-    print_notice(&report::render_plan(cluster, &args.admins, &teams));
+    print_notice(&report::render_plan(cluster, &args.admins, teams));
     if !args.yes && !confirm("Turn review on, for good?", "Check the names above, then add --yes")? {
         return Err(FailureKind::Rejected.with_message("nothing was changed, and review is still off"));
     }
-    Box::pin(add_admins(&home, cluster, &teams, &args.admins)).await?;
+    Box::pin(add_admins(home, cluster, teams, &args.admins)).await?;
 
     let generation = home.get::<ConfmanCluster>(&name).await?.metadata.generation;
     let inspect = |current: &ConfmanCluster| inspect_cluster(current, generation);
-    let outcome = Box::pin(watch_until(&home, &name, "status", Some(args.wait.timeout), inspect)).await?;
+    let outcome = Box::pin(watch_until(home, &name, "status", Some(args.wait.timeout), inspect)).await?;
     Ok(outcome.object)
 }
 
+/// Binds the roles of all root admins, including `added`, and then lists those in the spec.
 async fn add_admins(
     home: &Connection,
     confirmed: &ConfmanCluster,
@@ -109,11 +113,13 @@ async fn add_admins(
     added: &[Principal],
 ) -> Result<(), Failure> {
     let name = confirmed.name_any();
-    let subjects: Vec<_> = added.iter().map(ToString::to_string).collect();
+    let mut desired = Box::new(confirmed.clone());
+    desired.spec.root_admins = admins::listed_with(confirmed, added);
     for _ in 0..MAX_ATTEMPTS {
-        let mut writes = admins::bind_in_home(home, &name, added).await?;
-        for team in teams {
-            writes.extend(Box::pin(root_admin_bindings(home, team, &subjects)).await?);
+        let mut writes = Vec::new();
+        for namespace in std::iter::once(&home.namespace).chain(teams) {
+            let bindings = Box::pin(admin_bindings_in(home, namespace, &desired)).await?;
+            writes.extend(bindings.iter().filter_map(AdminBinding::write));
         }
         let current = Box::new(home.get::<ConfmanCluster>(&name).await?);
         // Another edit may have turned review on, and would be stamped in the caller's name.

@@ -24,7 +24,7 @@ use confman_api::ids::NamespacePath;
 
 use crate::client::connection::Connection;
 use crate::client::nodes::NodeConnection;
-use crate::failure::{Failure, FailureKind};
+use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
 use crate::request::outcome::TimeoutArgs;
 use crate::text::sanitize;
@@ -54,7 +54,9 @@ pub(crate) async fn run(connection: &Connection, args: &Offboard) -> Result<(), 
         return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
     }
     let (mut team, nodes) = Box::pin(observe::connect(connection, &args.path, args.name.as_deref())).await?;
-    team.only_approves = args.approve && !Box::pin(may_finish(connection, &nodes, &team)).await?;
+    if args.approve {
+        team.cleanup_refusal = Box::pin(cleanup_refusal(connection, &nodes, &team)).await?;
+    }
     let state = Box::pin(observe::state(connection, &nodes, &team)).await?;
     if !plan::has_traces(&team, &state) {
         let message = format!(
@@ -98,15 +100,22 @@ pub(crate) async fn run(connection: &Connection, args: &Offboard) -> Result<(), 
     Box::pin(run.execute(&state)).await
 }
 
-/// Whether the user may read all that the cleanup changes, and revoke the delegation.
-async fn may_finish(connection: &Connection, nodes: &NodeConnection, team: &observe::Team) -> Result<bool, Failure> {
+/// Returns `None` if the user may read all that the cleanup changes, and revoke the delegation.
+async fn cleanup_refusal(
+    connection: &Connection,
+    nodes: &NodeConnection,
+    team: &observe::Team,
+) -> Result<Option<Failure>, Failure> {
     let state = match Box::pin(observe::state(connection, nodes, team)).await {
-        Err(failure) if failure.is_forbidden() => return Ok(false),
+        Err(failure) if failure.is_forbidden() => return Ok(Some(failure)),
         other => other?,
     };
     let Some(patch) = plan::revoke_delegation(team, &state) else {
-        return Ok(true);
+        return Ok(None);
     };
     let dry_run = patch.send(&connection.client, true).await;
-    Ok(!matches!(dry_run, Err(kube::Error::Api(status)) if status.code == 403))
+    let forbidden = dry_run
+        .err()
+        .filter(|error| matches!(error, kube::Error::Api(status) if status.code == 403));
+    Ok(forbidden.map(|error| kube_failure(&format!("patch confmancluster/{}", patch.name), &error)))
 }

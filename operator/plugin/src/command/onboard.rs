@@ -23,6 +23,7 @@
 //!
 //! While review is off there are no approvals, so one run does it all, and then waits for the canary's `protection`.
 
+mod admin_bindings;
 mod adopt;
 mod apply;
 mod approvers;
@@ -60,9 +61,10 @@ mod writers;
 
 use std::io::{self, IsTerminal as _};
 
+pub(super) use self::admin_bindings::{
+    AdminBinding, admin_bindings_in, approver_role_name, root_admin_binding_name, root_admin_bindings,
+};
 pub(super) use self::apply::{approve, write_all, write_for_approver};
-pub(crate) use self::approvers::root_admin_bindings;
-pub(super) use self::approvers::{approver_role_name, root_admin_binding_name};
 pub(super) use self::bindings::config_map_role_name;
 pub(crate) use self::input::{Onboard, projection_name};
 pub(super) use self::observe::find_role;

@@ -25,6 +25,7 @@ use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::delegation::is_within;
 use crate::objects::held::{self, Hold};
+use crate::objects::ownership;
 use crate::output::suggestion::{KUBECTL_CONFMAN, with_namespace};
 use crate::output::{print_notice, write};
 use crate::text::{comma_separated, sanitize};
@@ -47,6 +48,9 @@ pub(crate) async fn run(connection: &Connection, args: &Recover) -> Result<(), F
         );
     }
     let mut recovery = Box::pin(Recovery::start(connection, args)).await?;
+    if let Some(owner) = ownership::owner(&recovery.cluster) {
+        print_notice(&ownership::render_notice(owner));
+    }
     let objects = Box::pin(select(connection, &recovery.cluster, &args.paths)).await?;
     let mut outcomes = Vec::<Outcome>::new();
     for (path, object) in &objects {

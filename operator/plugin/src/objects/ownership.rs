@@ -2,7 +2,9 @@
 
 use std::fmt::Display;
 
+use confman_api::principal::Principal;
 use confman_crds::{ConfmanCluster, REVIEW_OFF};
+use confman_translate::cluster_governance;
 
 use crate::objects::conditions::find_true;
 use crate::output::suggestion::KUBECTL_CONFMAN;
@@ -23,6 +25,17 @@ pub(crate) fn owner(cluster: &ConfmanCluster) -> Option<&str> {
 /// Returns the subjects that the spec makes root admins.
 pub(crate) fn root_admins(cluster: &ConfmanCluster) -> Vec<String> {
     cluster.spec.all_root_admins()
+}
+
+/// Explains what `login` must expect with review on, unless it may be a person.
+pub(crate) fn machine_notice(cluster: &ConfmanCluster, login: &Principal) -> Option<String> {
+    let identity = cluster_governance(&cluster.spec).ok()?.identity.with_defaults();
+    (!identity.may_be_human(login)).then(|| {
+        format!(
+            "With review on, {login} counts as a machine, so its changes need two approvals.\n`onboard --apply` is best run by \
+             a root admin whose personal login is a Kubernetes admin."
+        )
+    })
 }
 
 pub(crate) fn describe(owner: impl Display) -> String {

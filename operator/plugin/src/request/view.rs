@@ -281,7 +281,7 @@ pub(crate) fn format_response_table(items: &[PublishRequestItem]) -> String {
         operations: format!("{:?}", item.operation),
         state: state_label(item.state, item.outdated).into(),
         approvals: match item.approvals {
-            _ if item.required_approvals == 0 => UNREVIEWED.to_owned(),
+            _ if is_unreviewed(item.required_approvals, item.recovers_admins) => UNREVIEWED.to_owned(),
             Some(count) => format!(
                 "{} of {}{}",
                 count.counted,
@@ -347,7 +347,11 @@ pub(crate) fn is_already_live(request: &PublishRequestView) -> bool {
 
 pub(crate) fn status_line(request: &PublishRequestView) -> String {
     let name = request.name();
-    let cleared = if is_unreviewed(request) { UNREVIEWED } else { "approved" };
+    let cleared = if is_unreviewed(request.required_approvals, request.recovers_admins) {
+        UNREVIEWED
+    } else {
+        "approved"
+    };
     let undo = request
         .undo_until
         .map(|until| format!("; it can be undone until {until}"));
@@ -401,13 +405,14 @@ fn response_undo_summary(request: &PublishRequestView) -> Option<String> {
     Some(terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref()))
 }
 
-fn is_unreviewed(request: &PublishRequestView) -> bool {
-    request.required_approvals == 0 && !request.recovers_admins
+/// A recovery of root admins needs no approval either, but waits for objections.
+fn is_unreviewed(required_approvals: u8, recovers_admins: bool) -> bool {
+    required_approvals == 0 && !recovers_admins
 }
 
 /// Formats approvals as `0 of 1; user:bob can approve`, with `unit` after the count.
 fn response_approvals(request: &PublishRequestView, unit: &str) -> String {
-    if is_unreviewed(request) {
+    if is_unreviewed(request.required_approvals, request.recovers_admins) {
         return UNREVIEWED.to_owned();
     }
     let Some(review) = &request.review else {
@@ -437,5 +442,15 @@ mod tests {
         let view = RequestView::from_object(&request, &namespace.spec.path, RequestDiff::from_status(&request), now);
         let text = view.render() + "\n" + &format_object_table(&[request], now);
         insta::assert_snapshot!(anstream::adapter::strip_str(&text).to_string());
+    }
+
+    #[test]
+    fn recovery_of_admins_is_not_listed_as_unreviewed() {
+        for recovers in [false, true] {
+            let item = json!({"id": "pr-7", "namespace": "/", "operation": "Govern", "state": "Approved", "requestedBy": "user:ada",
+                "digest": format!("sha256:{}", "a".repeat(64)), "requiredApprovals": 0, "approvers": [], "recoversAdmins": recovers});
+            let table = format_response_table(&[serde_json::from_str(&item.to_string()).expect("an item")]);
+            assert_eq!(table.contains(UNREVIEWED), !recovers, "{table}");
+        }
     }
 }

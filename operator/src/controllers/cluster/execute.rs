@@ -2,8 +2,9 @@
 
 mod change;
 
+use confman_api::client::ClientError;
 use confman_api::ids::ClusterId;
-use confman_api::internal::{InitialiseRequest, RegisterStampKey, RetireStampKey};
+use confman_api::internal::{InitialiseRequest, RegisterStampKey, Rejection, RetireStampKey};
 use confman_api::stamp::{KeyRetirementStatement, Signed, StampKeyStatement};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Secret};
@@ -22,6 +23,7 @@ use crate::certificates::Authority;
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::node_client::clients::CA_ENTRY;
+use crate::reason::Reason;
 use crate::runtime::context::Context;
 use crate::secret;
 use crate::uid_map::Forget as _;
@@ -85,6 +87,10 @@ async fn bootstrap(
             let (term, index) = (recorded.position.term, recorded.position.index);
             tracing::info!(cluster = request.name, id = %request.cluster_id, term, index, "bootstrapped");
             result.bootstrapped = true;
+        }
+        Err(error @ ClientError::Refused(Rejection::InvalidField { .. }, _)) => {
+            let message = format!("the nodes refuse to start with this spec: {}", with_causes(&error));
+            result.stalled = Some(Reason::InvalidSpec.with(message));
         }
         Err(error) => result.node_error = Some(with_causes(&error)),
     }

@@ -1,22 +1,16 @@
-//! Checks the names of the new root admins, and plans the writes that add them in the cluster's Kubernetes namespace.
+//! Checks the names of the new root admins, and plans the patch that adds them.
 
 use confman_api::ownership::are_two_people;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
-use confman_crds::ConfmanCluster;
+use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION};
 use confman_translate::cluster_governance;
-use confman_translate::cluster_roles::{EDIT_ROLE, GOVERNOR_ROLE, REVIEWER_ROLE};
-use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
 use kube::ResourceExt as _;
 
-use crate::client::connection::Connection;
-use crate::command::onboard::Write;
 use crate::failure::{Failure, FailureKind};
+use crate::governance::Governed as _;
 use crate::objects::json_patch::{JsonPatch, add};
 use crate::objects::ownership::root_admins;
 
-const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
-/// What the chart binds for `cluster.admins`.
-const ADMIN_ROLES: [&str; 4] = [EDIT_ROLE, REVIEWER_ROLE, GOVERNOR_ROLE, "confman-reach-nodes"];
 const NAME_PEOPLE: &str = "Name personal logins, as `kubectl auth whoami` prints them for each person: --admins ada,bob. \
      If everyone shares one kubeconfig, first give two people their own";
 
@@ -70,8 +64,21 @@ pub(super) fn check_none_is_new(cluster: &ConfmanCluster, added: &[Principal]) -
     )))
 }
 
-/// Returns `None` if the spec has all of `added`.
-pub(super) fn patch(cluster: &ConfmanCluster, added: &[Principal]) -> Option<JsonPatch> {
+/// Roles follow the spec, so they must not change while its root admins may be unapproved.
+pub(super) fn check_in_effect(cluster: &ConfmanCluster) -> Result<(), Failure> {
+    let is_edited = cluster.annotations().contains_key(GOVERNANCE_STAMP_ANNOTATION);
+    if cluster.governance_state().pending.is_none() && (!is_edited || cluster.is_applied()) {
+        return Ok(());
+    }
+    Err(FailureKind::Rejected.with_message(format!(
+        "review is on, but the last edit of ConfmanCluster {} is not in effect, so no role was changed.\nHave it approved or \
+         revert it, then run this again",
+        cluster.name_any()
+    )))
+}
+
+/// Returns `spec.rootAdmins` with those of `added` that the spec lacks.
+pub(super) fn listed_with(cluster: &ConfmanCluster, added: &[Principal]) -> Vec<String> {
     let present = root_admins(cluster);
     let mut listed = cluster.spec.root_admins.clone();
     for subject in added.iter().map(ToString::to_string) {
@@ -79,52 +86,14 @@ pub(super) fn patch(cluster: &ConfmanCluster, added: &[Principal]) -> Option<Jso
             listed.push(subject);
         }
     }
+    listed
+}
+
+/// Returns `None` if the spec has all of `added`.
+pub(super) fn patch(cluster: &ConfmanCluster, added: &[Principal]) -> Option<JsonPatch> {
+    let listed = listed_with(cluster, added);
     let operation = (listed != cluster.spec.root_admins).then(|| add("/spec/rootAdmins", &listed));
     JsonPatch::new(cluster, Vec::from_iter(operation))
-}
-
-/// The names differ from those of the chart's bindings, whose subjects `helm upgrade` would set back.
-pub(super) async fn bind_in_home(home: &Connection, cluster: &str, added: &[Principal]) -> Result<Vec<Write>, Failure> {
-    let mut writes = Vec::new();
-    for role in ADMIN_ROLES {
-        let name = format!("{cluster}-root-admins-{}", role.trim_start_matches("confman-"));
-        let existing = home.find::<RoleBinding>(&name).await?;
-        let mut desired = existing.clone().unwrap_or_default();
-        desired.role_ref = RoleRef {
-            api_group: RBAC_GROUP.to_owned(),
-            kind: "ClusterRole".to_owned(),
-            name: role.to_owned(),
-        };
-        if existing.as_ref().is_some_and(|it| it.role_ref != desired.role_ref) {
-            return Err(FailureKind::Rejected.with_message(format!(
-                "RoleBinding {name} does not bind ClusterRole {role}.\nRecreate it under another name, then run this again"
-            )));
-        }
-        desired.metadata.name = Some(name);
-        desired.metadata.namespace = Some(home.namespace.clone());
-        let subjects = desired.subjects.get_or_insert_default();
-        for subject in added.iter().map(to_subject) {
-            if !subjects.contains(&subject) {
-                subjects.push(subject);
-            }
-        }
-        writes.extend(Write::between(existing.as_ref(), &desired));
-    }
-    Ok(writes)
-}
-
-fn to_subject(admin: &Principal) -> Subject {
-    let kind = if admin.kind == PrincipalKind::Group {
-        "Group"
-    } else {
-        "User"
-    };
-    Subject {
-        api_group: Some(RBAC_GROUP.to_owned()),
-        kind: kind.to_owned(),
-        name: admin.name.clone(),
-        namespace: None,
-    }
 }
 
 #[cfg(test)]

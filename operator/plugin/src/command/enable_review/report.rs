@@ -3,23 +3,28 @@
 use std::collections::BTreeSet;
 
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
-use confman_crds::{ConfigNamespace, ConfmanCluster};
+use confman_crds::{ConfigNamespace, ConfmanCluster, RollbackMode};
 use kube::ResourceExt as _;
 use serde_json::json;
 
 use crate::objects::json_patch::{self, JsonPatch};
+use crate::objects::ownership::machine_notice;
 use crate::text::{comma_separated, sanitize};
 
 pub(super) fn render_plan(cluster: &ConfmanCluster, added: &[Principal], teams: &BTreeSet<String>) -> String {
     let (home, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
-    sanitize(&format!(
+    let mut lines = vec![format!(
         "New root admins of {home}/{name}: {}\n\
          They get Confman's roles in these Kubernetes namespaces: {}\n\
          Every request will need another person's approval. Standby and scheduled changes that nobody approved return to review.\n\
          This cannot be undone, and correcting a name needs an approval too. Check that each of them can log in.",
         comma_separated(added),
         comma_separated(std::iter::once(&home).chain(teams))
-    ))
+    )];
+    if !cluster.spec.root_admins.is_empty() {
+        lines.push("If Helm, Argo CD or Flux applies spec.rootAdmins, it may try to set the list back. Add the new admins there too.".to_owned());
+    }
+    sanitize(&lines.join("\n"))
 }
 
 pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace]) -> String {
@@ -33,6 +38,15 @@ pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace
             deploys.concat()
         )
     });
+    let workflows: Vec<_> = objects.iter().flat_map(describe_workflow).collect();
+    if !workflows.is_empty() {
+        parts.push(format!(
+            "Check spec.workflow of these ConfigNamespaces:\n{}",
+            workflows.concat()
+        ));
+    }
+    let owner = cluster.spec.owner.as_deref().and_then(|it| Principal::parse(it).ok());
+    parts.extend(owner.and_then(|it| machine_notice(cluster, &it)).map(|it| it + "\n"));
     parts.push(
         "A Kubernetes cluster admin can impersonate any reviewer, so keep that login for emergencies.\n".to_owned(),
     );
@@ -56,6 +70,27 @@ fn helm_value(root_admins: &[String]) -> String {
         Some(names) => format!("admins: {}", json!(names)),
         None => format!("spec: {{rootAdmins: {}}}", json!(root_admins)),
     }
+}
+
+/// Names the settings that skip a review, or did until now.
+fn describe_workflow(object: &ConfigNamespace) -> Vec<String> {
+    let Some(workflow) = &object.spec.workflow else {
+        return Vec::new();
+    };
+    let name = format!("{}/{}", object.namespace().unwrap_or_default(), object.name_any());
+    let mut lines = Vec::new();
+    if !workflow.require_approval {
+        lines.push(format!(
+            "  {name}: `requireApproval: false` has no effect while / requires approval, and a rebuild would refuse it. \
+             Remove it, and any `minApprovers: 0`.\n"
+        ));
+    }
+    if workflow.rollback == Some(RollbackMode::Instant) {
+        lines.push(format!(
+            "  {name}: allows instant rollback, which nobody reviews. To stop that, set `rollback: reviewed`.\n"
+        ));
+    }
+    lines
 }
 
 /// Names each `ConfigMap` that accepts deploys, with the command that stops that.
@@ -91,5 +126,34 @@ mod tests {
         let text = describe_deploys(&serde_json::from_value(object).expect("a namespace")).concat();
         assert!(text.contains("shop/web") && !text.contains("shop/api"), "{text}");
         assert!(text.contains("/spec/projections/1/acceptDeploys"), "{text}");
+    }
+
+    #[test]
+    fn loose_workflow_is_listed() {
+        for (workflow, count) in [
+            (json!({"autoUndo": true}), 0),
+            (json!({"requireApproval": false, "rollback": "instant"}), 2),
+        ] {
+            let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": "shop"},
+                "spec": {"clusterRef": {"name": "demo"}, "path": "/shop", "workflow": workflow}});
+            assert_eq!(
+                describe_workflow(&serde_json::from_value(object).expect("a namespace")).len(),
+                count
+            );
+        }
+    }
+
+    #[test]
+    fn plan_warns_of_a_deployer_only_if_admins_are_listed() {
+        for (admins, warns) in [(json!([]), false), (json!(["key:ci"]), true)] {
+            let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": "demo"},
+                "spec": {"image": "node", "owner": "user:ada", "rootAdmins": admins}});
+            let text = render_plan(
+                &serde_json::from_value(cluster).expect("a cluster"),
+                &[],
+                &BTreeSet::new(),
+            );
+            assert_eq!(text.contains("set the list back"), warns, "{text}");
+        }
     }
 }

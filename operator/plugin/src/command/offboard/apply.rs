@@ -40,7 +40,7 @@ enum Step {
     CleanUp,
     WaitForOperator,
     /// The rest needs more than Confman's roles.
-    HandBack,
+    HandBack(Failure),
     /// Another person, or the end of a freeze, must come first.
     Held(String),
     Stalled(String),
@@ -54,7 +54,7 @@ fn next_step(team: &Team, state: &State, user: &KubernetesUser) -> Step {
         Some(Step::Approve(approval)) if approval.is_own && is_unreviewed => return Step::WaitForOperator,
         Some(Step::Held(why)) if is_unreviewed => return Step::Stalled(why),
         Some(step) => return step,
-        None if team.only_approves => return Step::HandBack,
+        None if let Some(refusal) = &team.cleanup_refusal => return Step::HandBack(refusal.clone()),
         None => {}
     }
     if !is_root_admin {
@@ -148,13 +148,12 @@ impl Run<'_> {
                     Box::pin(self.bind_approvers(&state)).await?;
                     return self.hand_over(&state, &format!("Waiting for approval:\n  {}", approval.description));
                 }
-                Step::HandBack => {
-                    print_notice(&sanitize(&format!(
+                Step::HandBack(refusal) => {
+                    return Err(refusal.with_advice(&format!(
                         "Your part is done. Changes now get no canary, and Confman still writes the ConfigMaps.\nA root \
                          admin who is a Kubernetes admin finishes with:\n  {}",
                         team.command("--apply")
-                    )));
-                    return Ok(());
+)));
                 }
                 Step::Held(why) => return self.hand_over(&state, &why),
                 Step::Stalled(why) => return Err(self.unfinished(FailureKind::Rejected, &why)),
@@ -187,8 +186,7 @@ impl Run<'_> {
     /// The team may have been onboarded by an earlier release, or before the approver became a root admin.
     async fn bind_approvers(&self, state: &State) -> Result<(), Failure> {
         if self.mode == Mode::Apply {
-            let admins = root_admins(&state.cluster);
-            let planned = root_admin_bindings(self.connection, &self.team.namespace, &admins).await;
+            let planned = root_admin_bindings(self.connection, &state.cluster).await;
             output::on_stderr(Box::pin(write_for_approver(self.connection, planned))).await?;
         }
         Ok(())

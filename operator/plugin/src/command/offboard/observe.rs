@@ -38,8 +38,8 @@ pub(super) struct Team {
     /// Name of the `ConfigNamespace`.
     pub(super) name: String,
     pub(super) cluster: ClusterRef,
-    /// Whether the user leaves the cleanup to another, so that only Confman's own objects are read.
-    pub(super) only_approves: bool,
+    /// Why the approver must leave the cleanup to another. If set, only Confman's own objects are read.
+    pub(super) cleanup_refusal: Option<Failure>,
 }
 
 impl Team {
@@ -180,7 +180,7 @@ pub(super) async fn connect(
         namespace: connection.namespace.clone(),
         name,
         cluster: cluster.cluster_ref(),
-        only_approves: false,
+        cleanup_refusal: None,
     };
     let nodes = Box::pin(NodeConnection::for_cluster(connection, &cluster, None)).await?;
     Ok((team, nodes))
@@ -188,7 +188,7 @@ pub(super) async fn connect(
 
 pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team: &Team) -> Result<State, Failure> {
     // The ConfigMaps are read before the nodes, so that the nodes know of any change that is in them.
-    let maps = if team.only_approves {
+    let maps = if team.cleanup_refusal.is_some() {
         Vec::new()
     } else {
         connection.list::<ConfigMap>().await?
@@ -218,7 +218,7 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
     }
     state.config_sets = connection.list().await?;
     state.config_sets.retain(|set| set.spec.namespace_ref.name == team.name);
-    if team.only_approves {
+    if team.cleanup_refusal.is_some() {
         return Ok(state);
     }
     state.bindings = connection.list().await?;

@@ -32,7 +32,7 @@ fn shop() -> (Team, State) {
         namespace: "apps".to_owned(),
         name: "shop".to_owned(),
         cluster: object.spec.cluster_ref.clone(),
-        only_approves: false,
+        cleanup_refusal: None,
     };
     let cluster = json!({"metadata": {"name": "demo", "namespace": "confman"}, "spec": {"replicas": 1, "image": "node",
         "rootAdmins": ["user:ada"], "delegations": [{"kubernetesNamespace": "apps", "paths": ["/shop"]}]}});

@@ -12,7 +12,7 @@ use super::observe::State;
 use super::plan::Plan;
 use super::progress::{Approval, Step, next_step};
 use super::write::Write;
-use super::{approvers, checks, observe, planner, pod_admission};
+use super::{approvers, checks, observe, planner, pod_admission, protection};
 use crate::client::connection::Connection;
 use crate::command::decide::{self, DecisionInput};
 use crate::failure::{Failure, FailureKind, kube_failure};
@@ -28,7 +28,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
     let (mut has_written, mut may_renew_stamp) = (false, input.args.apply);
     let (mut approved_digests, mut replaced) = (BTreeSet::new(), None::<BTreeSet<String>>);
     let (mut may_label, mut may_prepare) = (true, input.args.apply && !input.is_unreviewed);
-    let mut unstalled_at = Instant::now();
+    let (mut unstalled_at, mut done_at) = (Instant::now(), None::<Instant>);
     loop {
         let state = Box::pin(observe::state(connection, input)).await?;
         let plan = planner::plan(input, &state)?;
@@ -55,13 +55,19 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                 continue;
             }
             match step {
+                Step::Done
+                    if let Some(why) = protection::unsettled(input, &state, &plan)
+                        && done_at.get_or_insert_with(Instant::now).elapsed() < input.args.wait.timeout =>
+                {
+                    message = why;
+                }
                 Step::Done => {
                     let text = done_message(input, &state, &plan, has_written, replaced.as_ref());
                     return say(&mut progress, &text);
                 }
                 Step::Held(why) => return say(&mut progress, &held_message(input, &why)),
                 Step::Approve(approval) if input.args.approve && approval.is_own => {
-                    let waiting = approvals_message(input, &plan, &approval);
+                    let waiting = approvals_message(input, &state, &plan, &approval);
                     let message = format!("you submitted this, so you cannot approve it.\n{}", waiting.trim_end());
                     return Err(FailureKind::Rejected.with_message(message));
                 }
@@ -72,7 +78,9 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                     (has_written, waiting_since) = (true, Instant::now());
                     continue;
                 }
-                Step::Approve(approval) => return say(&mut progress, &approvals_message(input, &plan, &approval)),
+                Step::Approve(approval) => {
+                    return say(&mut progress, &approvals_message(input, &state, &plan, &approval));
+                }
                 Step::Repair => writes.extend(plan.repairs.iter().cloned().map(Write::Patch)),
                 Step::CleanUp => writes.clone_from(&plan.cleanup),
                 Step::Switch => {
@@ -92,12 +100,8 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
         } else {
             progress = Progress::default();
             checks::check_authority(input, &writes)?;
-            match Box::pin(write_all(connection, &writes)).await {
-                Err(failure) if input.args.approve && failure.is_forbidden() => {
-                    return say(&mut progress, &hand_back_message(input, &plan));
-                }
-                written => may_renew_stamp &= !written?,
-            }
+            let advice = input.args.approve.then(|| hand_back_message(input, &plan));
+            may_renew_stamp &= !Box::pin(write_or_advise(connection, &writes, advice.as_deref())).await?;
             has_written = true;
         }
         if kind == FailureKind::Timeout {
@@ -181,6 +185,11 @@ pub(crate) async fn write_for_approver(
 /// Tries all writes as dry runs first, so that a refusal leaves nothing half done. Returns false if an object changed
 /// after it was read, in which case the rest must be planned again.
 pub(crate) async fn write_all(connection: &Connection, writes: &[Write]) -> Result<bool, Failure> {
+    write_or_advise(connection, writes, None).await
+}
+
+/// Like `write_all`. If Kubernetes forbids a write, `advice` replaces the usual one.
+async fn write_or_advise(connection: &Connection, writes: &[Write], advice: Option<&str>) -> Result<bool, Failure> {
     for dry_run in [true, false] {
         for write in writes {
             let (verb, done) = match write {
@@ -199,7 +208,13 @@ pub(crate) async fn write_all(connection: &Connection, writes: &[Write]) -> Resu
                 {
                     return Ok(false);
                 }
-                Err(error) => return Err(kube_failure(&format!("{verb} {}", write.target()), &error)),
+                Err(error) => {
+                    let failure = kube_failure(&format!("{verb} {}", write.target()), &error);
+                    return Err(match (error, advice) {
+                        (kube::Error::Api(status), Some(advice)) if status.code == 403 => failure.with_advice(advice),
+                        _ => failure,
+                    });
+                }
             }
         }
     }

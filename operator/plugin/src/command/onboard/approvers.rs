@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::WorkloadKind;
 use confman_translate::cluster_roles::REVIEWER_ROLE;
 use confman_translate::pod_template;
 use k8s_openapi::api::core::v1::ConfigMap;
-use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, Subject};
+use k8s_openapi::api::rbac::v1::{PolicyRule, Role};
 use kube::api::ApiResource;
 
+use super::admin_bindings::{AdminBinding, approver_role_name, people, root_admin_binding_name, root_admin_bindings};
 use super::bindings;
 use super::consumers::WORKLOAD_KINDS;
 use super::input::Input;
@@ -19,49 +19,12 @@ use super::plan::Plan;
 use super::write::{Write, manifest};
 use crate::client::connection::Connection;
 use crate::failure::Failure;
-use crate::objects::ownership::root_admins;
 use crate::objects::workloads::resource;
 use crate::rbac::TEAM_ROLES;
 
-/// These are apart from the team's bindings, whose subjects Git may decide.
-pub(crate) fn root_admin_binding_name(role: &str) -> String {
-    format!("{role}-root-admins")
-}
-
-pub(crate) fn approver_role_name(config_namespace: &str) -> String {
-    format!("confman-approve-{config_namespace}")
-}
-
-/// Returns the missing writes that let the people among `admins` submit, review and govern in `namespace`.
-pub(crate) async fn root_admin_bindings(
-    connection: &Connection,
-    namespace: &str,
-    admins: &[String],
-) -> Result<Vec<Write>, Failure> {
-    let (subjects, mut writes) = (people(admins), Vec::new());
-    if subjects.is_empty() {
-        return Ok(writes);
-    }
-    let mut connection = connection.clone();
-    namespace.clone_into(&mut connection.namespace);
-    for (_, role) in TEAM_ROLES {
-        let name = root_admin_binding_name(role);
-        let existing = connection.find::<RoleBinding>(&name).await?;
-        let desired = bindings::desired(
-            namespace,
-            &name,
-            ("ClusterRole", role),
-            subjects.clone(),
-            existing.as_ref(),
-        )?;
-        writes.extend(Write::between(existing.as_ref(), &desired));
-    }
-    Ok(writes)
-}
-
 /// Adds the root admins' bindings to the manifests of a team that has no reviewers of its own.
 pub(super) fn add_manifests(input: &Input, state: &State, plan: &mut Plan) -> Result<(), Failure> {
-    let subjects = people(&admins(state));
+    let subjects = state.cluster.as_ref().map(people).unwrap_or_default();
     let has_reviewers = plan.manifests.iter().any(|it| it["roleRef"]["name"] == REVIEWER_ROLE);
     if has_reviewers || subjects.is_empty() || input.is_unreviewed || !input.args.binds_roles() {
         return Ok(());
@@ -81,22 +44,17 @@ pub(super) async fn access(
     state: &State,
     plan: &Plan,
 ) -> Result<Vec<Write>, Failure> {
-    let admins = admins(state);
-    let mut writes = Box::pin(root_admin_bindings(connection, &input.namespace, &admins)).await?;
-    let (subjects, needed) = (people(&admins), read_rules(input, state, plan));
+    let Some(cluster) = &state.cluster else {
+        return Ok(Vec::new());
+    };
+    let mut writes = Box::pin(root_admin_bindings(connection, cluster)).await?;
+    let (subjects, needed) = (people(cluster), read_rules(input, state, plan));
     if subjects.is_empty() || needed.is_empty() {
         return Ok(writes);
     }
     let name = approver_role_name(&input.name);
     let stored_role = find_role(connection, &name).await?;
-    let stored_binding = connection.find::<RoleBinding>(&name).await?;
-    let binding = bindings::desired(
-        &input.namespace,
-        &name,
-        ("Role", &name),
-        subjects,
-        stored_binding.as_ref(),
-    )?;
+    let binding = AdminBinding::read(connection, &name, ("Role", &name), &subjects).await?;
     let mut rules = stored_role.as_ref().and_then(|it| it.rules.clone()).unwrap_or_default();
     for rule in needed {
         if !rules.contains(&rule) {
@@ -104,25 +62,12 @@ pub(super) async fn access(
         }
     }
     let role = Role {
-        metadata: binding.metadata.clone(),
+        metadata: binding.desired.metadata.clone(),
         rules: Some(rules),
     };
     writes.extend(Write::between(stored_role.as_ref(), &role));
-    writes.extend(Write::between(stored_binding.as_ref(), &binding));
+    writes.extend(binding.write());
     Ok(writes)
-}
-
-fn admins(state: &State) -> Vec<String> {
-    state.cluster.iter().flat_map(root_admins).collect()
-}
-
-fn people(admins: &[String]) -> Vec<Subject> {
-    let principals = admins.iter().filter_map(|admin| Principal::parse(admin).ok());
-    let is_team = |it: &Principal| it.kind == PrincipalKind::Group && !it.name.starts_with("system:");
-    principals
-        .filter(|it| it.realm == KUBERNETES_REALM && (it.is_human() || is_team(it)))
-        .map(|it| bindings::subject(&it))
-        .collect()
 }
 
 /// Covers the reads of `observe::state` on which the plan depends, and which Confman's roles lack.

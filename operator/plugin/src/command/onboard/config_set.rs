@@ -17,7 +17,7 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::config_namespace::Undo;
-use super::input::Input;
+use super::input::{Input, is_timed};
 use super::observe::State;
 use super::sources::Sources;
 use super::workload::Workload;
@@ -37,17 +37,23 @@ pub(super) fn desired(
     if let Some(first) = &state.config_set {
         require_own(input, first)?;
     }
-    let (mut listed, mut set) = (BTreeMap::new(), empty(input, &input.name));
+    let (mut listed, mut usable) = (BTreeMap::new(), None);
     for (stored, _) in state.config_sets().filter(|(it, _)| input.fills(it)) {
         listed.extend(listed_values(&stored.spec)?);
-        set.clone_from(stored);
+        if usable.is_none() && !is_timed(stored) && !has_drifted(input, stored)? {
+            usable = Some(stored);
+        }
     }
     require_same_values(input, state, sources, &listed)?;
-    if sources.entries.keys().any(|key| !listed.contains_key(*key)) && has_drifted(input, &set)? {
+    let has_new_keys = sources.entries.keys().any(|key| !listed.contains_key(*key));
+    let first = state.config_set.as_ref();
+    let mut set = if let Some(stored) = usable.or(first.filter(|_| !has_new_keys)) {
+        stored.clone()
+    } else {
         let name = unused_name(input, state, &[]);
-        notes.push(drift_note(&set, &name));
-        set = empty(input, &name);
-    }
+        notes.extend(first.filter(|it| !is_timed(it)).map(|it| drift_note(it, &name)));
+        empty(input, &name)
+    };
     let missing = sources.entries.iter().filter(|(key, _)| !listed.contains_key(**key));
     let mut files = Vec::new();
     // Values are copied verbatim. The importer only checks them, since it would strip a byte-order mark.

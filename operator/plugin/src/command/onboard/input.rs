@@ -213,6 +213,11 @@ pub(super) struct ExistingPath {
     pub(super) is_offboarded: bool,
 }
 
+/// Whether the values of `set` expire or take effect later, so that it must not get a workload's keys.
+pub(super) fn is_timed(set: &ConfigSet) -> bool {
+    set.spec.expires_after.is_some() || set.spec.standby.is_some() || set.spec.publish_at.is_some()
+}
+
 impl Input {
     pub(super) fn cluster_ref(&self) -> ClusterRef {
         ClusterRef {
@@ -235,7 +240,7 @@ impl Input {
         let name = set.name_any();
         let suffix = name.strip_prefix(&format!("{}-", self.name));
         let is_numbered = suffix.is_some_and(|suffix| suffix.parse::<u16>().is_ok());
-        set.spec.namespace_ref.name == self.name && (name == self.name || is_numbered)
+        set.spec.namespace_ref.name == self.name && (name == self.name || (is_numbered && !is_timed(set)))
     }
 
     /// Returns how the names of the requests begin that `--accept-deploys` submits.

@@ -2,16 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use confman_api::principal::Principal;
+
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
 use super::progress::Approval;
 use super::protection;
-use crate::objects::ownership::enable_review_command;
+use crate::objects::ownership::{enable_review_command, is_review_off, machine_notice};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::text::comma_separated;
 
-pub(super) fn approvals_message(input: &Input, plan: &Plan, approval: &Approval) -> String {
+pub(super) fn approvals_message(input: &Input, state: &State, plan: &Plan, approval: &Approval) -> String {
     let mut lines = vec![
         "Waiting for approval:".to_owned(),
         format!("  {}", approval.description),
@@ -30,7 +32,15 @@ pub(super) fn approvals_message(input: &Input, plan: &Plan, approval: &Approval)
             "  then the values of {source}, by another root admin or one of the team's reviewers"
         ));
     }
-    let who = if input.args.reader {
+    let login = Principal::from_kubernetes_username(&input.user.name);
+    let cluster = state
+        .cluster
+        .as_ref()
+        .filter(|it| approval.is_own && !is_review_off(it));
+    let who = if let Some(notice) = cluster.and_then(|it| machine_notice(it, &login)) {
+        lines.push(notice);
+        "Taking turns until it is done, each of two root admins"
+    } else if input.args.reader {
         "The approver"
     } else {
         "Another root admin"
@@ -54,7 +64,7 @@ pub(super) fn hand_back_message(input: &Input, plan: &Plan) -> String {
         ""
     };
     format!(
-        "Your part is done, but you may not switch the workload.{warning}\nThe first admin finishes with:\n  {}\n",
+        "Your part is done, but you may not switch the workload.{warning}\nThe first admin finishes with:\n  {}",
         input.command("--apply")
     )
 }
@@ -78,7 +88,12 @@ pub(super) fn done_message(
     } else {
         format!("Next, edit ConfigMap {deployed} and apply it as you always do.")
     });
-    if protection::tests_deploys(input, state, plan) {
+    if let Some(why) = protection::unsettled(input, state, plan) {
+        lines.push(format!(
+            "warning: {why}. Check its pods: kubectl -n {} get pods",
+            input.namespace
+        ));
+    } else if protection::tests_deploys(input, state, plan) {
         lines.push("The canary gets each change first.".to_owned());
     }
     if plan.workload.is_some() {

@@ -54,7 +54,7 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     // No second admin will continue, so this run waits for all that ends by itself.
     match step {
         Step::Approve(approval) if approval.is_own && !approval.is_for_values => wait_for_operator(&approval.target),
-        Step::Held(why) => Step::Wait(why),
+        Step::Held(why) => Step::Stalled(format!("{why}\nAfter that, run this again")),
         Step::Done => protection::obstacle(input, state, plan).map_or(Step::Done, Step::Wait),
         Step::Approve(_) | Step::Wait(_) | Step::Stalled(_) | Step::Repair | Step::Switch | Step::CleanUp => step,
     }
@@ -123,9 +123,18 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
     } else if plan.switch.is_empty() {
         Step::CleanUp
     } else if let Some(why) = unfinished_rollout(input, state).filter(|_| !plan.sources.is_empty()) {
-        Step::Held(why)
+        rollout_step(input, why)
     } else {
         Step::Switch
+    }
+}
+
+/// A rollout ends by itself, unlike a freeze or manual publishing.
+fn rollout_step(input: &Input, why: String) -> Step {
+    if input.is_unreviewed {
+        Step::Wait(why)
+    } else {
+        Step::Held(why)
     }
 }
 
@@ -156,11 +165,14 @@ fn are_in_effect(object: &ConfigNamespace, plan: &Plan) -> bool {
     plan.adoptions.iter().all(|it| status.projections.contains(it))
 }
 
-/// Returns the `ConfigSet` to wait for, with its request: the first that is not published, or else the last.
+/// Returns the `ConfigSet` to wait for, with its request: the first that is not published, or else the last edited.
 fn current_set<'s>(input: &Input, state: &'s State) -> Option<(&'s ConfigSet, Option<&'s PublishRequest>)> {
     let sets: Vec<_> = state.config_sets().filter(|(set, _)| input.fills(set)).collect();
     let unpublished = sets.iter().find(|(set, _)| unpublished_author(set).is_some());
-    unpublished.or(sets.last()).copied()
+    let latest = sets
+        .iter()
+        .max_by_key(|(set, _)| set.spec.edit.as_ref().map(|edit| &edit.requested_by.time));
+    unpublished.or(latest).copied()
 }
 
 /// A failed rollout takes its keys out of the `ConfigMap` again, so another workload must not depend on them yet.
@@ -247,7 +259,9 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
         }
         Some((object, request_status, RequestState::Approved)) => publish_step(input, object, request_status),
         // The ConfigMap may get the values only after the soak of another workload.
-        Some((.., RequestState::Published)) if let Some(why) = unfinished_rollout(input, state) => Step::Held(why),
+        Some((.., RequestState::Published)) if let Some(why) = unfinished_rollout(input, state) => {
+            rollout_step(input, why)
+        }
         Some((.., RequestState::Published)) | None if !plan.awaited_maps.is_empty() => Step::Wait(format!(
             "the operator has yet to adopt ConfigMap {}",
             comma_separated(&plan.awaited_maps)

@@ -29,9 +29,17 @@ pub(super) fn obstacle(input: &Input, state: &State, plan: &Plan) -> Option<Stri
         progress.rollout.as_ref().is_some_and(|it| it.had_pod_admission)
             && watched.any(|it| it.kind == workload.kind && it.name == workload.object.name_any())
     });
-    if !is_watched || status.connection.is_none() {
-        return Some(format!("the operator has yet to set up the canary of {workload}"));
-    }
+    (!is_watched || status.connection.is_none())
+        .then(|| format!("the operator has yet to set up the canary of {workload}"))
+}
+
+/// Returns why the pods rule out a canary for now. They may never settle, as when they were crashing already.
+pub(super) fn unsettled(input: &Input, state: &State, plan: &Plan) -> Option<String> {
+    let workload = plan
+        .workload
+        .as_ref()
+        .filter(|_| input.is_unreviewed && tests_deploys(input, state, plan))?;
+    let deployed = plan.deployed_maps();
     let sharers = state.consumers.sharers(workload, &deployed);
     sharers.iter().chain([workload]).find_map(unsettled_pods)
 }

@@ -17,11 +17,26 @@ use crate::text::sanitize;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// An older cluster that has served and does not now is down, rather than starting.
 const MAX_AGE_SECONDS: i64 = 900;
+/// The reasons for `Stalled` that waiting does not end. A missing role or Secret may still be on its way.
+const LASTING_STALLS: [&str; 6] = [
+    "InvalidSpec",
+    "Invalid",
+    "PresetRequired",
+    "NothingToAdopt",
+    "SecretsOfAnotherCluster",
+    "CertManagerMissing",
+];
 
 /// Any other failure, such as a cluster that cannot be read, is left for the onboarding to report.
 pub(super) async fn wait(connection: &Connection, timeout: Duration) -> Result<(), Failure> {
     let (mut progress, started) = (Progress::default(), Instant::now());
     while let Ok(cluster) = connection.select_cluster(None).await {
+        if let Some(why) = lasting_stall(&cluster) {
+            return Err(FailureKind::Rejected.with_message(format!(
+                "ConfmanCluster {} cannot start: {why}\nCorrect that, then run this again",
+                cluster.name_any()
+            )));
+        }
         let Some(why) = Box::pin(obstacle(connection, &cluster)).await else {
             break;
         };
@@ -35,6 +50,13 @@ pub(super) async fn wait(connection: &Connection, timeout: Duration) -> Result<(
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(())
+}
+
+fn lasting_stall(cluster: &ConfmanCluster) -> Option<&str> {
+    let status = cluster.status.as_ref().filter(|status| status.cluster_id.is_none())?;
+    let stalled = find_true(&status.conditions, "Stalled")?;
+    let is_current = stalled.observed_generation == cluster.metadata.generation;
+    (is_current && LASTING_STALLS.contains(&stalled.reason.as_str())).then_some(stalled.message.as_str())
 }
 
 async fn obstacle(connection: &Connection, cluster: &ConfmanCluster) -> Option<String> {

@@ -599,6 +599,35 @@ fn second_deployment_is_switched_only_after_the_rollout_of_its_keys() {
     let delivered = &mut objects.get("ConfigSet", "shop")["status"]["conditions"][0];
     (delivered["status"], delivered["reason"]) = (json!("False"), json!("Baking"));
     assert!(matches!(step(&objects), Step::Held(why) if why.contains("Baking")));
+    let mut owner = input(line);
+    owner.is_unreviewed = true;
+    assert!(matches!(
+        next_step(&owner, &objects.state(), &objects.plan(line)),
+        Step::Wait(_)
+    ));
+}
+
+#[test]
+fn new_keys_go_to_the_first_lasting_set_that_has_not_drifted() {
+    for (drifted, term, value, expected) in [
+        (json!([]), "reason", "sale", "configset/shop"),
+        (json!(["ZIP"]), "reason", "sale", "configset/shop-2025"),
+        (json!(["ZIP"]), "expiresAfter", "1h", "configset/shop-2"),
+        (json!(["ZIP"]), "standby", "sale", "configset/shop-2"),
+        (json!(["ZIP"]), "publishAt", "2030-01-01T00:00:00Z", "configset/shop-2"),
+    ] {
+        let mut objects = with_second_deployment();
+        let mut other = objects.get("ConfigSet", "shop").clone();
+        other["metadata"]["name"] = json!("shop-2025");
+        other["spec"] = json!({"namespaceRef": {"name": "shop"}, "values": {"SALE": "on"}, term: value});
+        objects.0.push(other);
+        objects.get("ConfigSet", "shop")["status"] = json!({"driftedKeys": drifted});
+        assert_eq!(
+            targets(&objects.plan("/teams/shop --deployment worker").setup),
+            [expected],
+            "{term}"
+        );
+    }
 }
 
 #[test]

@@ -15,7 +15,7 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::capacity::Size;
-use crate::command::onboard::input::Input;
+use crate::command::onboard::input::{Input, is_timed};
 use crate::command::onboard::observe::State;
 use crate::command::onboard::workload::Workload;
 use crate::command::onboard::{config_namespace, config_set};
@@ -69,7 +69,7 @@ pub(super) fn desired(
         for entry in missing_entries(input, map, &listed, notes)? {
             if let Some(part) = parts
                 .iter_mut()
-                .find(|part| !part.has_drifted && part.size.plus(entry.size).fits())
+                .find(|part| !part.has_drifted && !is_timed(&part.set) && part.size.plus(entry.size).fits())
             {
                 part.insert(entry);
             } else {
