@@ -241,7 +241,7 @@ impl Client {
                 .await
             {
                 Err(error) if has_all_requests && refused_parameter(&error) == Some("allRequests") => {
-                    has_all_requests = false
+                    has_all_requests = false;
                 }
                 Err(error) if has_all_times && refused_parameter(&error) == Some("allTimes") => has_all_times = false,
                 Err(error) if is_full && refused_parameter(&error) == Some("full") => is_full = false,
