@@ -888,10 +888,12 @@ spec:
                     pattern: ^([0-9]+[dhms])+$
                     type: string
                   minApprovers:
-                    description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: inherited, else 1.'
+                    description: |-
+                      Number of distinct people, other than the requester, who must approve: 0 to 16. 0 needs `requireApproval: false`,
+                      and publishes the requests of the role `publisher` unreviewed. Default: inherited, else 1.
                     format: int32
                     maximum: 16.0
-                    minimum: 1.0
+                    minimum: 0.0
                     type: integer
                   protectInherited:
                     description: |-

@@ -266,10 +266,12 @@ spec:
                         pattern: ^([0-9]+[dhms])+$
                         type: string
                       minApprovers:
-                        description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: inherited, else 1.'
+                        description: |-
+                          Number of distinct people, other than the requester, who must approve: 0 to 16. 0 needs `requireApproval: false`,
+                          and publishes the requests of the role `publisher` unreviewed. Default: inherited, else 1.
                         format: int32
                         maximum: 16.0
-                        minimum: 1.0
+                        minimum: 0.0
                         type: integer
                       protectInherited:
                         description: |-
@@ -945,6 +947,14 @@ spec:
                     - endpoint
                     type: object
                 type: object
+              owner:
+                description: |-
+                  A root admin, as `user:NAME`, who runs a new cluster alone. Review is off until the root admins are two people;
+                  the condition `ReviewOff` shows it. After bootstrap, the field can only be removed.
+                maxLength: 320
+                nullable: true
+                pattern: ^user:.+$
+                type: string
               paused:
                 description: |-
                   Pauses reconciliation: the operator changes no members, pods, volumes or other objects of the cluster. It still
@@ -1879,15 +1889,15 @@ spec:
                 - source
                 type: object
               rootAdmins:
+                default: []
                 description: |-
-                  Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64. After bootstrap, only a root
-                  admin can change the list, and an addition needs another root admin's approval.
+                  Admins of `/`, as subjects such as `user:platform` or `group:admins`: 1 to 64, counting `owner`. After
+                  bootstrap, only a root admin can change the list, and while review is on, an addition needs another's approval.
                 items:
                   maxLength: 320
                   minLength: 1
                   type: string
                 maxItems: 64
-                minItems: 1
                 type: array
               serviceAccountAnnotations:
                 additionalProperties:
@@ -2058,8 +2068,6 @@ spec:
                     - message: 'webhooks.ownNetworks: networks such as 203.0.113.0/24 or 2001:db8::/56, with no bit set behind the prefix'
                       rule: self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())
                 type: object
-            required:
-            - rootAdmins
             type: object
           status:
             default:
@@ -2080,8 +2088,8 @@ spec:
                 description: |-
                   Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
                   `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
-                  or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers` and `IdentityRules` (the identity rules
-                  let only people approve).
+                  or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
+                  let only people approve) and `ReviewOff` (the owner publishes alone).
                 items:
                   properties:
                     lastTransitionTime:
@@ -2386,6 +2394,12 @@ spec:
         x-kubernetes-validations:
         - message: 'metadata.name: a cluster''s Services and pods are named after it, so it must be a DNS label that begins with a letter, of at most 50 characters'
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 50
+        - message: 'spec.rootAdmins: name at least one admin, or set spec.owner for a new cluster that one person runs'
+          rule: has(self.spec.owner) || (has(self.spec.rootAdmins) && size(self.spec.rootAdmins) > 0)
+        - message: 'spec.defaults.workflow: spec.owner decides requireApproval and minApprovers of /; remove them, or remove spec.owner'
+          rule: '!has(self.spec.owner) || !has(self.spec.defaults) || !has(self.spec.defaults.workflow) || (!has(self.spec.defaults.workflow.requireApproval) && !has(self.spec.defaults.workflow.minApprovers))'
+        - message: spec.owner cannot be added or changed after bootstrap; change spec.rootAdmins instead, or create a new cluster
+          rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(self.spec.owner) || (has(oldSelf.spec.owner) && self.spec.owner == oldSelf.spec.owner)'
         - message: spec.adoptClusterId is immutable after bootstrap
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.adoptClusterId) == has(oldSelf.spec.adoptClusterId) && (!has(self.spec.adoptClusterId) || self.spec.adoptClusterId == oldSelf.spec.adoptClusterId)'
         - message: spec.defaults is immutable after bootstrap; change the settings of / instead

@@ -656,7 +656,7 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               requiredApprovals:
-                description: Number of approvals required.
+                description: Number of approvals required; 0 for an unreviewed request.
                 format: int32
                 nullable: true
                 type: integer

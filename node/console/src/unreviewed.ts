@@ -1,11 +1,9 @@
 // Requests that need no approval, and what submitting one does.
 import type { PublishRequest, Schemas } from "./api/types";
 
-export type Approvals = Partial<Pick<PublishRequest, "requiredApprovals" | "operation" | "publishAt">>;
+export type Approvals = Partial<Pick<PublishRequest, "requiredApprovals" | "recoversAdmins">>;
 
-export function isUnreviewed({ requiredApprovals, operation, publishAt }: Approvals): boolean {
-  // Lists lack `recoversAdmins`, but no other governance change has a publish time.
-  const recoversAdmins = operation === "Govern" && Boolean(publishAt);
+export function isUnreviewed({ requiredApprovals, recoversAdmins }: Approvals): boolean {
   return requiredApprovals === 0 && !recoversAdmins;
 }
 

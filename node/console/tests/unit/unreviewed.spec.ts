@@ -21,7 +21,7 @@ test("a dry run without approvals is published at once, unless something holds i
 
 test("a recovery of root admins is not an unreviewed request", () => {
   expect(isUnreviewed(dryRun({ operation: "Govern" }))).toBe(true);
-  expect(isUnreviewed(dryRun({ operation: "Govern", publishAt: "2030-01-01T00:00:00Z" }))).toBe(false);
+  expect(isUnreviewed(dryRun({ operation: "Govern", recoversAdmins: true }))).toBe(false);
 });
 
 test("an unreviewed request is told from a direct write", () => {

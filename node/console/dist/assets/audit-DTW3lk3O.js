@@ -1,1 +1,0 @@
-import{In as e,Ln as t,Rn as n,wr as r,zn as i}from"./index-C1MZHG-9.js";async function a(i,a){let o={path:{path:r(i)},query:{...n(),...a}};return await t(e.GET(`/api/v1/audit/{path}`,{params:o}))}async function o(e,t){try{return await a(e,{...t,detail:`true`})}catch(n){if(!i(n,400))throw n;return a(e,t)}}export{o as t};
