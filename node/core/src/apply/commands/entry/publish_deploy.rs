@@ -111,10 +111,16 @@ fn check_rules<V: StateView>(
     }
     let effect = effect_of_write(context, lineage, &Edit::Values(command.values().collect()), verdict)?;
     check_effect_needs_no_approval(context, effect.as_ref(), &operator)?;
+    // Only the verdict for a single key names its live version.
+    let first_key = command.changes.keys().next();
+    let live = first_key
+        .map(|key| context.live_head(namespace, key))
+        .transpose()?
+        .flatten();
     let target = ValidationTarget {
         namespace,
         lineage,
-        live_version: 0,
+        live_version: live.map_or(0, |version| version.number),
         effect: effect.as_ref(),
     };
     check_verdict(context, &target, verdict)?;
