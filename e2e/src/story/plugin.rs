@@ -25,7 +25,13 @@ pub(super) fn parse_request_name(printed: &str) -> anyhow::Result<String> {
 pub(super) fn approve(demo: &DemoContext<'_>, user: &str, request: &str) -> anyhow::Result<u64> {
     let printed = demo.approve_as(user, request)?;
     let version = printed.rsplit_once("published as version ");
-    let version = version.and_then(|(_, version)| version.split_whitespace().next()?.parse().ok());
+    let version = version.and_then(|(_, version)| {
+        version
+            .split(|letter: char| !letter.is_ascii_digit())
+            .next()?
+            .parse()
+            .ok()
+    });
     version.with_context(|| format!("{request} is not published: {printed}"))
 }
 

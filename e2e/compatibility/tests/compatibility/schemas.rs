@@ -35,6 +35,8 @@ const OPTIONAL_REPOSITORY_ID: [&str; 2] = [
     "/components/schemas/PullRequestSource/properties/repositoryId/minimum was 1 and is 0",
     r#"/components/schemas/PullRequestSource/required was "repositoryId" and is "forge""#,
 ];
+/// Output has 0 only where admins have asked for it, or in a cluster that was created with an owner.
+const NO_APPROVERS: &str = "/components/schemas/Workflow/properties/minApprovers/minimum was 1 and is 0";
 const UPPER_BOUNDS: [&str; 4] = ["maximum", "maxLength", "maxItems", "maxProperties"];
 const LOWER_BOUNDS: [&str; 4] = ["minimum", "minLength", "minItems", "minProperties"];
 
@@ -159,6 +161,7 @@ fn assert_compatible(path: &str, pointer: &str) -> anyhow::Result<()> {
             breaks.retain(|difference| !RAISED_REQUESTS.contains(&difference.as_str()));
             breaks.retain(|difference| !OPTIONAL_REPOSITORY_ID.contains(&difference.as_str()));
             breaks.retain(|difference| !INHERITED.iter().any(|end| difference.ends_with(end)));
+            breaks.retain(|difference| difference != NO_APPROVERS);
             assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
         }
     }

@@ -12,7 +12,8 @@ use crate::hold::{Hold, frozen_lineages};
 use crate::ids::{ConfigKey, Timestamp};
 use crate::namespace::{ConfigNamespace, SettingsField};
 use crate::obstacles::authorized_subjects;
-use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequiredRule, Subject};
+use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequestState, RequiredRule, Subject};
+use crate::reviewers::unreviewed::needs_no_review;
 use crate::reviewers::{could_lift_freeze, is_submitted_by_machine};
 use crate::state::StateView;
 
@@ -116,6 +117,18 @@ impl PublishRequest {
             ..Inheritance::default()
         }));
         self.raise_requirements(effect, cluster);
+    }
+
+    /// Returns whether the rules ask for no review of this new request. Its `effect` must be recorded already.
+    pub(crate) fn may_skip_review(
+        &self,
+        lineage: &[Arc<ConfigNamespace>],
+        effect: Option<&Effect>,
+        cluster: &ClusterRecord,
+    ) -> bool {
+        self.state == RequestState::PendingReview
+            && needs_no_review(self, lineage, &cluster.identity)
+            && effect.is_none_or(|effect| effect.required_approvals(cluster) == 0)
     }
 
     /// Raises the request's required approvals to what the namespaces changed by `effect` need, and records the

@@ -3,8 +3,6 @@
 use std::sync::Arc;
 
 use crate::access::Action;
-use crate::cluster::ClusterRecord;
-use crate::effect::Effect;
 use crate::identity::Identity;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
 use crate::principal::Actor;
@@ -17,18 +15,6 @@ impl PublishRequest {
         self.required_approvals == 0 && !self.is_admin_recovery()
     }
 
-    /// Returns whether the rules ask for no review of this new request. Its `effect` must be recorded already.
-    pub(crate) fn may_skip_review(
-        &self,
-        lineage: &[Arc<ConfigNamespace>],
-        effect: Option<&Effect>,
-        cluster: &ClusterRecord,
-    ) -> bool {
-        self.state == RequestState::PendingReview
-            && needs_no_review(self, lineage, &cluster.identity)
-            && effect.is_none_or(|effect| effect.required_approvals(cluster) == 0)
-    }
-
     /// Leaves it to the leader to publish this request like any whose hold has ended, so that no check has a second path.
     pub(crate) fn skip_review(&mut self) {
         self.required_approvals = 0;
@@ -39,7 +25,7 @@ impl PublishRequest {
 
 /// Returns whether the requester may make this change alone, under the current policy and roles. Protected descendants
 /// are not considered: they raise the request's required approvals.
-pub(super) fn needs_no_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> bool {
+pub(crate) fn needs_no_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> bool {
     let governs_alone = || {
         let root = lineage.last().map(std::slice::from_ref).unwrap_or_default();
         identity.owner.is_some() && may_requester(request, Action::Govern, root, identity)

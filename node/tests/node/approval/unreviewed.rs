@@ -128,11 +128,8 @@ async fn owners_governance_changes_are_answered_as_applied() {
         ada.put_namespace("/app/eu", json!({"inherit": inherit})).await;
         ada.get("/effective/app/eu/rate").await.assert_status(status);
     }
-    ada.put_namespace(
-        "/app/eu",
-        json!({"workflow": {"requireApproval": true, "minApprovers": 2}}),
-    )
-    .await;
+    ada.put_namespace("/app/eu", json!({"workflow": {"maxKeysPerRequest": 2}}))
+        .await;
     ada.delete("/namespaces/app/eu").await.assert_status(204);
     ada.get("/namespaces/app/eu").await.assert_status(404);
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::approval::replace_namesakes;
+use super::publication::applied_spec_row;
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
@@ -560,17 +561,6 @@ fn resolve_initial_state(
             (RequestState::Superseded, Some((StepKind::Superseded, note)))
         }
     }
-}
-
-/// The row that marks the object's spec as published, so that a later object with the same name and spec is recognised.
-pub(crate) fn applied_spec_row(request: &PublishRequest) -> Option<Change> {
-    let object = request.object.as_ref()?;
-    Some(Change::PutAppliedSpec {
-        kubernetes_namespace: object.kubernetes_namespace.clone(),
-        name: object.name.clone(),
-        spec_digest: request.spec_digest,
-        request_id: request.id.clone(),
-    })
 }
 
 fn store_request<V: StateView>(

@@ -33,7 +33,6 @@ use crate::webhook::WebhookEvent;
 
 use super::composition::{bases_for_audit, check_replaces_nothing_unseen};
 use super::machine_review::record_passed_rules;
-use super::opening::applied_spec_row;
 use super::publish::{Lifetime, NewVersion, check_not_final, publish_version};
 use super::spec::check_key_count;
 
@@ -298,4 +297,15 @@ fn apply_governance_change<V: StateView>(
 
 fn namespace_missing_rejection(request: &PublishRequest) -> Rejection {
     invalid_field("namespace", format!("{} is gone", request.namespace))
+}
+
+/// The row that marks the object's spec as published, so that a later object with the same name and spec is recognised.
+pub(super) fn applied_spec_row(request: &PublishRequest) -> Option<Change> {
+    let object = request.object.as_ref()?;
+    Some(Change::PutAppliedSpec {
+        kubernetes_namespace: object.kubernetes_namespace.clone(),
+        name: object.name.clone(),
+        spec_digest: request.spec_digest,
+        request_id: request.id.clone(),
+    })
 }
