@@ -19,7 +19,7 @@ pub(super) fn verify(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     anyhow::ensure!(report.unreviewed > 0, "the deploy is not counted: {report:#?}");
     anyhow::ensure!(report.judged >= 2, "Ada's two requests are not counted: {report:#?}");
 
-    let summary = demo.run_as_admin(&["confman", "audit", "--verify", "-o", "json"])?;
+    let summary = demo.run_as_admin(&["confman", "audit", "/", "--verify", "-o", "json"])?;
     let summary: Value = serde_json::from_str(&summary).context("read what the plugin printed")?;
     anyhow::ensure!(
         summary["unreviewedRequests"] == count,
