@@ -6,9 +6,9 @@ use crate::obstacles::{MIN_ROOT_ADMINS, count_people};
 use crate::principal::{Actor, Principal};
 
 /// Begins the comment of `cluster.initialised` in a cluster with an owner.
-pub const REVIEW_IS_OFF: &str = "review is off: ";
+pub(crate) const REVIEW_IS_OFF: &str = "review is off: ";
 /// The comment of the audit event with which the nodes turn review on.
-pub const REVIEW_IS_ON: &str = "review is on";
+pub(crate) const REVIEW_IS_ON: &str = "review is on";
 
 /// Returns whether `admins` could review each other's changes. An owner with a shared login does not count.
 pub fn are_two_people<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {

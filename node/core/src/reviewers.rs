@@ -443,9 +443,9 @@ fn count_native_approvals(
         persons,
         required: required - u8::from(has_human_writers(request, lineage, identity)),
         has_all_sides: match request.subject {
+            // An unreviewed request, or a recovery of root admins.
             _ if required == 0 => true,
             Subject::Key(_) => !request.needs_admin() || has_admins(),
-            Subject::Governance(_) if request.is_admin_recovery() => true,
             Subject::Governance(_) => has_admins() && (!request.needs_admin() || has_enough_admins()),
         },
         unmet_rules: unmet_rules(request.requirements.rules.iter(), &candidates, &may_review),

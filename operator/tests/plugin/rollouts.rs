@@ -5,19 +5,21 @@ use serde_json::json;
 
 use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
+
+async fn wait_status(terminal: &Terminal, part: &str) {
+    eventually(part, async || {
+        let (screen, _) = terminal.capture("kubectl confman rollout status payments");
+        ensure(screen.contains(part), screen)
+    })
+    .await;
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn publishers_abort_retry_and_promote_rollout() {
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
-    let wait_status = async |part: &str| {
-        eventually(part, async || {
-            let (screen, _) = run("rollout status payments");
-            ensure(screen.contains(part), screen)
-        })
-        .await;
-    };
     let missing = run("rollout status payments");
     assert_shows(&missing, 4, &["set spec.rollout"]);
     assert!(!missing.0.contains("you hold no role"), "{}", missing.0);
@@ -25,12 +27,12 @@ async fn publishers_abort_retry_and_promote_rollout() {
     let patch = json!({"spec": {"rollout": {"stages": stages}}});
     let patch = format!("kubectl --context platform patch confignamespace/payments --type merge --patch '{patch}'");
     assert_shows(&terminal.capture(&patch), 0, &[]);
-    wait_status("idle").await;
+    wait_status(&terminal, "idle").await;
 
     assert_shows(&run("submit payments/colour red"), 0, &[]);
     let approved = terminal.capture_confirmed("kubectl confman approve --context bob");
     assert_shows(&approved, 0, &["published"]);
-    wait_status("stage canary").await;
+    wait_status(&terminal, "stage canary").await;
     let direct = format!("rollout status /teams/payments --no-kubernetes --api-key {OPS_API_KEY}");
     assert_shows(&run(&direct), 0, &["RollingOut", "key:canary", "colour"]);
     let by_object = format!("review namespace/payments --no-kubernetes --api-key {OPS_API_KEY}");
@@ -91,17 +93,10 @@ async fn printed_names_and_commands_work_even_without_the_object() {
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
-    let wait_status = async |part: &str| {
-        eventually(part, async || {
-            let (screen, _) = run("rollout status payments");
-            ensure(screen.contains(part), screen)
-        })
-        .await;
-    };
     let patch = json!({"spec": {"rollout": {"stages": [{"name": "canary", "readers": ["key:canary"], "soak": "1h"}]}}});
     let patch = format!("kubectl --context platform patch confignamespace/payments --type merge --patch '{patch}'");
     assert_shows(&terminal.capture(&patch), 0, &[]);
-    wait_status("idle").await;
+    wait_status(&terminal, "idle").await;
     let publish = |key: &str| {
         let (screen, _) = run(&format!("submit payments/{key} 1 -o json 2>/dev/null"));
         let object: serde_json::Value = serde_json::from_str(&screen).expect("JSON");
@@ -110,7 +105,7 @@ async fn printed_names_and_commands_work_even_without_the_object() {
         ["name", "uid"].map(|member| object["metadata"][member].as_str().expect(member).to_owned())
     };
     let [running, id] = publish("colour");
-    wait_status("stage canary").await;
+    wait_status(&terminal, "stage canary").await;
     let [queued, _] = publish("size");
     let pruned = terminal.capture(&format!("kubectl --context platform delete publishrequest {running}"));
     assert_shows(&pruned, 0, &[]);

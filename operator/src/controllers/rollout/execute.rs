@@ -321,7 +321,7 @@ pub(super) async fn undo_request(
     };
     let requests = &context.stores().requests;
     let request = requests.find(|summary| summary.metadata.uid.as_deref() == Some(id.as_str()));
-    let name = find_request_name(context, id);
+    let name = request.as_ref().map_or(id.to_string(), |request| request.name_any());
     let (reason, note) = match &rejection {
         None => ("AutoUndone", format!("request {name} was undone: {cause}")),
         Some(why) => (
