@@ -416,6 +416,7 @@ pub struct ImpactView {
 /// Summary of a publish request in a listing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct PublishRequestItem {
     /// ID of the request.
     #[schema(value_type = String)]
