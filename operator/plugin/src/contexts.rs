@@ -10,6 +10,7 @@ use crate::client::connection::{Connection, Options};
 use crate::client::kubeconfig;
 use crate::failure::{Failure, FailureKind};
 use crate::output::{suggestion, warnings};
+use crate::request::named;
 
 /// The contexts of a command's two namespaces.
 #[derive(Clone, Debug, clap::Args)]
@@ -90,7 +91,7 @@ impl Context {
         let live = self.run(live).await?;
         let permanent = self.run(Box::pin(live.into_permanent())).await?;
         permanent.print_temporary_keys();
-        let mut failed = warnings::from_failures(permanent.values.values());
+        let mut failed = Box::pin(named::failure_warnings(&permanent.nodes, permanent.values.values())).await;
         if let Some(name) = &self.name {
             for line in &mut failed {
                 line.extend([", in context ", name.as_str()]);

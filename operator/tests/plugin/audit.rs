@@ -86,6 +86,10 @@ async fn follow_resumes_without_gap_or_duplicate() {
         by_kind.0.contains("request.approved") && !by_kind.0.contains("config.published"),
         "{by_kind:?}"
     );
+    for flags in ["-o wide", "--values"] {
+        let table = terminal.capture(&format!("kubectl confman audit payments/colour {flags}"));
+        assert_shows(&table, 0, &["REQUEST", " colour-"]);
+    }
     let follow = "kubectl confman audit payments --follow";
     let recovered = json!({"clusterId": "lost", "path": "/teams/payments", "after": "evt_1_0"});
     let line = format!("echo '{recovered}' > state; {follow} --state-file state");

@@ -82,14 +82,14 @@ async fn namespace_is_deleted_by_following_its_refusal() {
 async fn as_flag_never_shows_the_caller_instead() {
     let cluster = Cluster::serving().await;
     let terminal = &cluster.terminal();
-    let id = approve(terminal, "submit payments/limit 1 --standby throttle");
-    let dismiss = format!("dismiss {id} ");
+    approve(terminal, "submit payments/limit 1 --standby throttle");
+    let scope = format!(" -n {} ", cluster.world.namespace);
     let direct = format!("--no-kubernetes --api-key {OPS_API_KEY}");
     check(
         terminal,
         &format!("whoami --as bob {direct}"),
         0,
-        &["user:bob", "admin", &dismiss],
+        &["user:bob", "admin", "dismiss limit-", &scope],
     );
     check(
         terminal,

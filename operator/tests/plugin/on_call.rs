@@ -99,8 +99,8 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
         changes.contains("user:ada") && changes.contains("(none) → 3"),
         "{changes}"
     );
-    let id = changes.split_whitespace().last().expect("a request ID");
-    assert_shows(&run(&format!("explain {id}")), 0, &["retries-", "published"]);
+    let name = changes.split_whitespace().last().expect("a request");
+    assert_shows(&run(&format!("explain {name}")), 0, &["retries-", "published"]);
 
     let lifting = run("unfreeze payments --context platform");
     assert_shows(&lifting, 0, &["user:bob", "must approve", "approve namespace/payments"]);

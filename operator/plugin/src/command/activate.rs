@@ -14,11 +14,13 @@ use confman_crds::ConfigNamespace;
 use serde_json::json;
 
 use crate::client::connection::{Connection, Options};
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::delegation::is_within;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::{confirm, print_notice, warnings};
 use crate::request::difference::RequestDiff;
+use crate::request::named;
 use crate::standby::{self, Standby};
 use crate::text::{comma_separated, sanitize, shown_keys};
 use crate::{backend, candidates};
@@ -60,6 +62,9 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
     } else {
         Box::pin(standby::list_approved(&nodes, within.clone())).await?
     };
+    if args.end {
+        Box::pin(add_object_names(&nodes, &mut all)).await;
+    }
     let mut is_elsewhere = false;
     if within.is_none()
         && let Some(paths) = Box::pin(declared_paths(options)).await
@@ -116,6 +121,19 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         )
     };
     options.output.print(&activation, || sanitize(&message))
+}
+
+/// A standby change that was replaced or withdrawn is listed only through its activation, which has no object.
+async fn add_object_names(nodes: &NodeConnection, all: &mut [Standby]) {
+    let unnamed = all
+        .iter()
+        .filter(|it| it.object_name.is_none() && it.active_until.is_some());
+    let objects = named::find_objects(nodes, unnamed.map(|it| it.id.clone()).collect()).await;
+    for standby in all {
+        if let Some(object) = objects.get(&standby.id) {
+            standby.object_name = Some(object.name.clone());
+        }
+    }
 }
 
 /// Returns the paths of the `ConfigNamespace`s in the Kubernetes namespace of `-n`. `None` without `-n`, or if they cannot
@@ -204,7 +222,7 @@ fn select<'a>(
     if is_end && found.iter().any(|standby| standby.active_until.is_some()) {
         // The nodes end all activations of a name in a namespace, whichever standby change is given.
         found.retain(|standby| standby.active_until.is_some());
-        found.dedup_by(|one, other| one.namespace == other.namespace);
+        found.dedup_by(|one, other| one.namespace == other.namespace && one.name == other.name);
     }
     match found.as_slice() {
         [only] => Ok(*only),

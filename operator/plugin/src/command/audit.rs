@@ -10,9 +10,10 @@ use std::path::PathBuf;
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::audit::{AuditBookmark, AuditEnd, AuditEventWithDetail, AuditKind, AuditLine, VerifiedChain};
 use confman_api::client::{AuditOrder, AuditQuery, ClientError};
-use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
+use confman_api::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_api::limits;
 use confman_api::listing::Paging;
+use confman_api::names::is_uid;
 use confman_api::setting_name::to_shown;
 use confman_api::watch::ChangeKind;
 use confman_translate::pull_requests;
@@ -27,6 +28,7 @@ use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::table::{Cell, DIM, SUCCESS, Table};
+use crate::request::named::{self, RequestObjects};
 use crate::text::{excerpt, shown_path};
 
 /// Arguments of `audit`.
@@ -98,8 +100,13 @@ async fn print_log(options: &Options, backend: &Backend, path: Option<&str>, arg
     } else {
         None
     };
+    let objects = if options.output.is_machine_readable() {
+        RequestObjects::new()
+    } else {
+        Box::pin(named::find_objects(&nodes, shown_ids(&events, wide || args.values))).await
+    };
     options.output.print(&json!({"items": events}), || {
-        format_table(&events, changes.as_ref(), wide)
+        format_table(&events, changes.as_ref(), &objects, wide)
     })
 }
 
@@ -262,7 +269,41 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
     })
 }
 
-fn format_table(events: &[AuditEventWithDetail], changes: Option<&ValueChanges>, wide: bool) -> String {
+/// Returns the UIDs in the comments of `events`, and with `has_requests` the IDs of their requests.
+fn shown_ids(events: &[AuditEventWithDetail], has_requests: bool) -> BTreeSet<RequestId> {
+    let mut ids = BTreeSet::new();
+    for AuditEventWithDetail { event, .. } in events {
+        let workflow = event.workflow.as_ref().filter(|_| has_requests);
+        ids.extend(workflow.map(|workflow| workflow.request_id.clone()));
+        ids.extend(first_uids(event.comment.as_deref().unwrap_or_default()));
+    }
+    ids
+}
+
+/// The table shows only the start of a comment, so later UIDs are not worth a lookup.
+fn first_uids(text: &str) -> impl Iterator<Item = RequestId> {
+    text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-')
+        .filter(|word| is_uid(word))
+        .filter_map(|word| RequestId::parse(word).ok())
+        .take(4)
+}
+
+fn name_requests(text: &str, objects: &RequestObjects) -> String {
+    let mut shown = text.to_owned();
+    for id in first_uids(text) {
+        if let Some(object) = objects.get(&id) {
+            shown = shown.replace(id.as_str(), &object.name);
+        }
+    }
+    shown
+}
+
+fn format_table(
+    events: &[AuditEventWithDetail],
+    changes: Option<&ValueChanges>,
+    objects: &RequestObjects,
+    wide: bool,
+) -> String {
     let has_requests = wide || changes.is_some();
     let mut headings = vec!["TIME", "WHAT", "WHO", "WHERE", "VERSION", "COMMENT"];
     headings.extend(changes.map(|_| "CHANGE"));
@@ -279,7 +320,10 @@ fn format_table(events: &[AuditEventWithDetail], changes: Option<&ValueChanges>,
         let version = event.change.as_ref().and_then(|change| change.new_version);
         let comment = match event.workflow.as_ref().and_then(|it| it.pull_request.as_ref()) {
             Some(pull) => pull_requests::describe(&pull.url, pull.approvals.iter().map(|it| &it.principal)),
-            None => excerpt(event.comment.as_deref().unwrap_or_default(), 50),
+            None => excerpt(
+                &name_requests(event.comment.as_deref().unwrap_or_default(), objects),
+                50,
+            ),
         };
         let mut row: Vec<Cell> = vec![
             Cell::styled(event.time.to_string(), DIM),
@@ -289,7 +333,10 @@ fn format_table(events: &[AuditEventWithDetail], changes: Option<&ValueChanges>,
             Cell::optional(version),
             comment.into(),
         ];
-        let request = event.workflow.as_ref().map(|workflow| &workflow.request_id);
+        let request = event
+            .workflow
+            .as_ref()
+            .map(|workflow| name_requests(workflow.request_id.as_str(), objects));
         row.extend(changes.map(|_| Cell::optional(found.map(|change| &change.values))));
         row.extend(has_requests.then(|| Cell::optional(request)));
         row.extend(wide.then(|| event.id.as_str().into()));

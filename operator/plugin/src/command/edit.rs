@@ -25,7 +25,7 @@ use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::{print_notice, warnings};
-use crate::request::colorize_diff;
+use crate::request::{colorize_diff, named};
 
 /// Arguments of `edit`.
 #[derive(Clone, Debug, clap::Args)]
@@ -59,7 +59,8 @@ pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
 async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, editor: &mut Editor) -> Result<(), Failure> {
     let view = backend.read_to_change(&args.name, args.change_set.wait).await?;
     view.print_temporary_keys();
-    warnings::print_all(&warnings::from_failures(view.own_values()));
+    let failed = named::failure_warnings(&view.nodes, view.own_values()).await;
+    warnings::print_all(&failed);
     if let Some(folder) = &args.delete_folder {
         let changes = folder_deletions(&view, folder)?;
         let proposal = Proposal::Values(&view, &changes);
@@ -74,7 +75,7 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
             before.insert(value.key.clone(), parse_value(value.value.get(), value.value_type)?);
         }
     }
-    let text = editor.edit_text("values.yaml", &render_document(&view, &hidden_keys)?)?;
+    let text = editor.edit_text("values.yaml", &render_document(&view, &hidden_keys, &failed)?)?;
     if is_blank(&text) && view.own_values().next().is_some() {
         print_notice(&format!(
             "nothing was changed, because an empty file cancels. To delete every key:\n  {KUBECTL_CONFMAN} delete {} --all",
@@ -172,7 +173,11 @@ fn folder_deletions(view: &EffectiveView, folder: &str) -> Result<BTreeMap<Confi
     Ok(deletions)
 }
 
-fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
+fn render_document(
+    view: &EffectiveView,
+    hidden_keys: &BTreeSet<ConfigKey>,
+    failed: &[String],
+) -> Result<String, Failure> {
     let mut shown = BTreeMap::new();
     for own in view.own_values().filter(|value| !hidden_keys.contains(&value.key)) {
         let plain = without_crlf(&parse_value(own.value.get(), own.value_type)?);
@@ -184,7 +189,6 @@ fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> R
         confman_api::yaml::from_json_with_block_scalars(&json)
     });
     let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
-    let failed = warnings::from_failures(view.own_values());
     let notes: Vec<_> = hidden_keys
         .iter()
         .map(|key| format!("# Not shown, sensitive or binary: {}\n", key.shown()))

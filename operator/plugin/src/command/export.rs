@@ -24,6 +24,7 @@ use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::files::enum_parser;
 use crate::output::{self, print_notice, to_yaml_file, warnings, write_raw};
+use crate::request::named;
 use crate::text::{sanitize, shown_path};
 
 /// Arguments of `export`.
@@ -79,7 +80,6 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     } else {
         Box::pin(read_published(options, args)).await?
     };
-    warnings::print_all(&warnings::from_failures(&selected));
     let is_sensitive = selected.iter().any(|item| item.sensitive);
     let mut values = Values::new();
     for item in selected {
@@ -140,6 +140,7 @@ async fn read_published(options: &Options, args: &Export) -> Result<(NamespacePa
             return Err(FailureKind::NotFound.with_message(message));
         }
     }
+    warnings::print_all(&named::failure_warnings(&view.nodes, &selected).await);
     Ok((path, selected))
 }
 

@@ -3,7 +3,7 @@
 use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
 use confman_api::publish_request::ObjectView;
 
-use super::suggestion::{KUBECTL_CONFMAN, prefix_without_namespace};
+use super::suggestion::{KUBECTL_CONFMAN, prefix_without_namespace, shell_quote};
 use crate::text::sanitize;
 
 /// Returns two lines: what the action does and who else it needs, then its command.
@@ -32,6 +32,15 @@ fn conditions(action: &ActionView, has_kubernetes: bool) -> String {
 /// Returns the action's command with the caller's global options.
 fn command(action: &ActionView, has_kubernetes: bool) -> String {
     let arguments = action.command.trim_start_matches("kubectl confman ");
+    if let (Some(id), Some(name)) = (&action.request, &action.request_name)
+        && matches!(action.action, ActionKind::Activate | ActionKind::Deactivate)
+        && action.object.is_none()
+    {
+        // Unlike the ID, the name can also mean a standby change of another namespace.
+        let by_name = arguments.replacen(id.as_str(), &shell_quote(name), 1);
+        let within = shell_quote(action.namespace.as_str());
+        return format!("{KUBECTL_CONFMAN} {} --in {within}", sanitize(&by_name));
+    }
     let Some(object) = named_object(action) else {
         return format!("{KUBECTL_CONFMAN} {}", sanitize(arguments));
     };
@@ -125,6 +134,16 @@ mod tests {
             command(&action, false),
             "kubectl confman revert id-1 --in /shop/eu --urgent"
         );
+    }
+
+    #[test]
+    fn activation_names_the_request_and_its_namespace() {
+        let action = json!({"action": "deactivate", "namespace": "/shop", "request": "id-1", "requestName": "off",
+            "needs": "nobody", "command": "kubectl confman activate id-1 --end"});
+        let mut action: ActionView = serde_json::from_value(action).expect("an action");
+        assert_eq!(command(&action, true), "kubectl confman activate off --end --in /shop");
+        action.request_name = None;
+        assert_eq!(command(&action, true), action.command);
     }
 
     #[test]

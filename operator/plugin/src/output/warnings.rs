@@ -1,7 +1,11 @@
 //! Formats the warnings of a request for a terminal.
 
+use std::collections::BTreeMap;
+
 use confman_api::effective::EffectiveValueView;
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ConfigKey, RequestId};
+use confman_api::names::request_name;
+use confman_api::publish_request::ObjectView;
 use confman_api::setting_name::to_shown;
 use confman_api::warning::Warning;
 use confman_crds::PublishRequest;
@@ -24,19 +28,20 @@ pub(crate) fn from_response(warnings: &[Warning]) -> Vec<String> {
         .collect()
 }
 
-/// Returns a warning for each of `values` that has failed in a rollout, or repeats a version that has.
-pub(crate) fn from_failures<'v>(values: impl IntoIterator<Item = &'v EffectiveValueView>) -> Vec<String> {
-    values.into_iter().filter_map(describe_failure).collect()
-}
-
-fn describe_failure(value: &EffectiveValueView) -> Option<String> {
+pub(crate) fn describe_failure(
+    value: &EffectiveValueView,
+    objects: &BTreeMap<RequestId, ObjectView>,
+) -> Option<String> {
     let failure = value.failure.as_ref()?;
     let verb = if failure.version == value.version {
         "is"
     } else {
         "repeats"
     };
-    let request = failure.request_id.as_ref().map(|id| format!(" (request {id})"));
+    let request = failure.request_id.as_ref().map(|id| {
+        let name = request_name(id, objects.get(id).map(|object| object.name.as_str()));
+        format!(" (request {name})")
+    });
     let rollout = failure
         .rollout
         .as_ref()

@@ -1,16 +1,51 @@
-//! Finds a request on the nodes by the name of its object. That works without Kubernetes, and after the object is pruned.
+//! Finds a request on the nodes by the name of its object, and that name by its ID. Both work without Kubernetes, and
+//! after the object is pruned.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::client::ClientError;
+use confman_api::effective::EffectiveValueView;
+use confman_api::ids::RequestId;
 use confman_api::listing::Paging;
 use confman_api::names::is_uid;
-use confman_api::publish_request::PublishRequestView;
+use confman_api::publish_request::{ObjectView, PublishRequestView};
+use futures::StreamExt as _;
 
 use crate::client::nodes::NodeConnection;
+use crate::output::warnings;
 
 /// The nodes have no index of names, so only their latest requests are searched.
 const MAX_PAGES: usize = 20;
+const CONCURRENT_LOOKUPS: usize = 8;
+
+pub(crate) type RequestObjects = BTreeMap<RequestId, ObjectView>;
+
+/// Looks up the objects of the requests `ids`. A request that cannot be read is left out, since its ID works as well.
+pub(crate) async fn find_objects(nodes: &NodeConnection, ids: BTreeSet<RequestId>) -> RequestObjects {
+    let wanted = ids.into_iter().filter(|id| is_uid(id.as_str()));
+    let lookups = futures::stream::iter(wanted).map(|id| async move {
+        let request = Box::pin(nodes.client.get_publish_request(&id)).await.ok()??;
+        Some((id, request.object?))
+    });
+    let found: Vec<Option<(RequestId, ObjectView)>> = lookups.buffer_unordered(CONCURRENT_LOOKUPS).collect().await;
+    found.into_iter().flatten().collect()
+}
+
+/// Returns a warning for each of `values` that has failed in a rollout, or repeats a version that has.
+pub(crate) async fn failure_warnings<'v>(
+    nodes: &NodeConnection,
+    values: impl IntoIterator<Item = &'v EffectiveValueView>,
+) -> Vec<String> {
+    let failed: Vec<_> = values.into_iter().filter(|value| value.failure.is_some()).collect();
+    let ids = failed
+        .iter()
+        .filter_map(|value| value.failure.as_ref()?.request_id.clone());
+    let objects = Box::pin(find_objects(nodes, ids.collect())).await;
+    failed
+        .iter()
+        .filter_map(|value| warnings::describe_failure(value, &objects))
+        .collect()
+}
 
 /// Returns the newest request called `name` of each Kubernetes namespace.
 pub(crate) async fn search(

@@ -21,6 +21,7 @@ use crate::command::key_path::{self, Purpose};
 use crate::command::submit::ChangeSetArgs;
 use crate::failure::{Failure, FailureKind};
 use crate::output::{confirm, print_notice, warnings};
+use crate::request::named;
 use crate::text::sanitize;
 
 /// Returns the backend for `text`, and the key that it means; `None` if it means a namespace.
@@ -64,7 +65,7 @@ pub(super) async fn edit(
         .as_ref()
         .map_or(location.namespace.as_str(), |(name, _)| name.as_str());
     let mut base = Box::pin(backend.read_to_change(namespace, args.wait)).await?;
-    let original = starting_value(&base, location)?;
+    let original = Box::pin(starting_value(&base, location)).await?;
     let mut value = edit_value(editor, key, &original)?;
     if value.is_none() {
         print_notice("nothing was changed, because an empty file cancels; `submit --delete` deletes a key");
@@ -88,7 +89,7 @@ pub(super) async fn edit(
 }
 
 /// Returns the value to open, and prints what the user should know about it.
-fn starting_value(view: &EffectiveView, location: &ConfigLocation) -> Result<ConfigValue, Failure> {
+async fn starting_value(view: &EffectiveView, location: &ConfigLocation) -> Result<ConfigValue, Failure> {
     let key = location.require_key()?;
     let current = view.values.get(key).ok_or_else(|| missing(location))?;
     if current.sensitive {
@@ -100,7 +101,7 @@ fn starting_value(view: &EffectiveView, location: &ConfigLocation) -> Result<Con
     if view.temporary_keys().contains(key) {
         view.print_temporary_keys();
     }
-    warnings::print_all(&warnings::from_failures([current]));
+    warnings::print_all(&named::failure_warnings(&view.nodes, [current]).await);
     if current.origin != view.path {
         print_notice(&sanitize(&format!(
             "note: {} is inherited from {}; an edit overrides it in {}",

@@ -13,7 +13,7 @@ use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::{print_notice, warnings};
-use crate::request::check_reviewed_digest;
+use crate::request::{check_reviewed_digest, named};
 use crate::text::shown_path;
 
 /// What to read.
@@ -66,6 +66,7 @@ impl Preview<'_> {
             "note: this is {path} after {}; decide on it with --digest {}",
             self.request, request.digest
         ));
+        warnings::print_all(&named::failure_warnings(&nodes, &values).await);
         Ok((path, values))
     }
 

@@ -7,6 +7,7 @@ use confman_api::api_keys::ApiKeyView;
 use confman_api::client::RequestFilter;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::Identity;
+use confman_api::names::request_name;
 use confman_api::principal::{Actor, Principal};
 use confman_api::publish_request::PublishRequestItem;
 use serde::Serialize;
@@ -19,6 +20,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::output::suggestion::shell_quote;
 use crate::output::table::Table;
+use crate::request::named::{self, RequestObjects};
 use crate::request::{format_fields, inbox};
 use crate::text::{comma_separated, sanitize};
 
@@ -66,6 +68,8 @@ pub(super) async fn run(options: &Options, name: &str) -> Result<(), Failure> {
     api_keys.retain(|key| is_person(&key.created_by));
     let mut approvals = Box::pin(inbox::list_open(&nodes, RequestFilter::default())).await?;
     approvals.retain(|request| request.approvers.iter().any(is_person));
+    let ids = approvals.iter().map(|request| request.id.clone()).collect();
+    let objects = Box::pin(named::find_objects(&nodes, ids)).await;
 
     let holdings = Holdings {
         principal: person.principal,
@@ -73,7 +77,7 @@ pub(super) async fn run(options: &Options, name: &str) -> Result<(), Failure> {
         api_keys,
         approvals,
     };
-    options.output.print(&holdings, || render(&holdings))?;
+    options.output.print(&holdings, || render(&holdings, &objects))?;
     warn_about_namesakes(&holdings.principal, &others);
     if options.impersonate_groups.is_empty() {
         print_notice("note: the nodes do not know who is in a group; add --as-group GROUP to see its roles");
@@ -132,7 +136,7 @@ fn warn_about_namesakes(person: &Principal, others: &[Grant]) {
     }
 }
 
-fn render(holdings: &Holdings) -> String {
+fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
     let person = holdings.principal.to_string();
     let mut roles = Table::new(&["NAMESPACE", "ROLE", "GRANTED TO"]);
     for grant in &holdings.roles {
@@ -153,10 +157,19 @@ fn render(holdings: &Holdings) -> String {
     }
     let mut approvals = Table::new(&["APPROVED REQUEST", "NAMESPACE", "TO DISMISS"]);
     for request in &holdings.approvals {
+        // The name alone could mean another request in the admin's own Kubernetes namespace.
+        let target = match objects.get(&request.id) {
+            Some(object) => format!(
+                "{} -n {}",
+                shell_quote(&object.name),
+                shell_quote(&object.kubernetes_namespace)
+            ),
+            None => request.id.to_string(),
+        };
         // `KUBECTL_CONFMAN` would repeat `--as`.
-        let command = format!("kubectl confman dismiss {} {}", request.id, shell_quote(&person));
+        let command = format!("kubectl confman dismiss {target} {}", shell_quote(&person));
         approvals.add_row([
-            request.id.as_str().into(),
+            request_name(&request.id, request.name.as_deref()).into(),
             request.namespace.as_str().into(),
             command.into(),
         ]);
