@@ -205,7 +205,7 @@ test("a root admin finds a recovery of root admins in the inbox, and can only re
   node.recoverAdmin("cleo", "Both admins left");
   const page = await open("ada", "/");
   await expect(page.getByRole("main")).not.toContainText("0 approvals");
-  await page.getByRole("link", { name: /recovery of root admins/ }).click();
+  await page.getByRole("link", { name: "Recover root admins" }).click();
   await expect(page.getByRole("alert")).toContainText("This adds root admins on");
   await expect(region(page, "Reason")).toContainText("Both admins left");
   await expect(region(page, "Changes")).toContainText("user:dev/cleo");
