@@ -116,6 +116,11 @@ func (c *cluster) controllers() []component {
 	scheduler := []string{
 		"--kubeconfig=" + at.in("kubeconfigs", "kube-scheduler"), "--leader-elect=false", "--secure-port=0", "--profiling=false",
 	}
+	if c.facts.Level == node {
+		// The scheduler can retry a pod before its cache shows the claim as bound. No further event follows, and by
+		// default the pod then waits five minutes.
+		scheduler = append(scheduler, "--pod-max-in-unschedulable-pods-duration=10s")
+	}
 	return []component{
 		{name: "kube-controller-manager", program: at.program(c.facts.Level, "kube-controller-manager"), arguments: manager},
 		{name: "kube-scheduler", program: at.program(c.facts.Level, "kube-scheduler"), arguments: scheduler},
