@@ -3,6 +3,7 @@
 
 use confman_core::access::Role;
 use confman_core::digest::Digest;
+use confman_core::effect::{Edit, Effect};
 use confman_core::namespace::Governance;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
@@ -15,7 +16,8 @@ use confman_testing::builders::{
     UNREVIEWED, caller, governance, http_review_command, put_entry_command, result_label, spec, subject, value,
     workflow,
 };
-use confman_testing::world::{LoggedProposal, World};
+use confman_testing::verdicts::verdict_on_views;
+use confman_testing::world::{LoggedProposal, World, lineage};
 
 use crate::scenario::{run, run_to_world};
 use crate::scenarios;
@@ -113,6 +115,28 @@ fn schema_edit_outdates_verdict_but_keeps_approvals() {
         ["bob", "carol"].map(Principal::user),
         "earlier approval"
     );
+}
+
+#[test]
+fn ancestors_write_outdates_verdict_on_views() {
+    let mut world = World::with_payments(UNREVIEWED);
+    let validated_write = |world: &World| {
+        let mut command = put_entry_command("ann", "/payments", "rate", "2");
+        if let Command::PutEntry(write) = &mut command {
+            let edit = Edit::single_value(&write.key, Some(&write.value));
+            let effect = Effect::compute(&world.state, &lineage(&world.state, &write.namespace), &edit);
+            write.verdict = Some(verdict_on_views(world, effect));
+        }
+        command
+    };
+    let validated_early = validated_write(&world);
+    world
+        .apply(put_entry_command("root", "/", "rate", "1"))
+        .expect("the ancestor's write");
+    assert_eq!(world.apply(validated_early), Err(Rejection::VerdictOutdated));
+    world
+        .apply(validated_write(&world))
+        .expect("the write, validated again");
 }
 
 #[test]
