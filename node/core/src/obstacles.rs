@@ -21,12 +21,23 @@ pub(crate) fn count_people<'a>(subjects: impl IntoIterator<Item = &'a Principal>
         if subject.kind == PrincipalKind::Group {
             return usize::MAX;
         }
-        // A login that is an alias acts as its person, and never with its own roles.
-        if identity.may_be_human(subject) && identity.resolve_person(subject) == *subject {
-            people.insert(subject);
+        // An AWS session keeps the roles of its ARN. A login that is an alias never acts with its own roles.
+        let actor = identity.resolve_actor(&Actor::new(subject.clone()));
+        if identity.may_be_human(subject) && actor.subjects().any(|held| held == subject) {
+            people.insert(actor.principal);
         }
     }
     people.len()
+}
+
+/// Like [`count_people`], where a person must be listed by name and not by the ARN of an AWS session.
+pub(crate) fn count_people_by_name<'a>(
+    subjects: impl IntoIterator<Item = &'a Principal>,
+    identity: &Identity,
+) -> usize {
+    let is_name =
+        |subject: &&Principal| subject.kind == PrincipalKind::Group || identity.resolve_person(subject) == **subject;
+    count_people(subjects.into_iter().filter(is_name), identity)
 }
 
 /// The most machines that `subjects` may stand for.
@@ -64,7 +75,7 @@ pub(crate) fn count_named(rule: &ApproverRule, reviewers: &BTreeSet<&Principal>,
     if rule.machines {
         count_machines(possible, identity)
     } else {
-        count_people(possible, identity)
+        count_people_by_name(possible, identity)
     }
 }
 

@@ -134,6 +134,21 @@ mod tests {
     }
 
     #[test]
+    fn eks_sessions_count_as_their_people() {
+        let session =
+            |role_and_name| format!("user:kubernetes/arn:aws:sts::1:assumed-role/AWSReservedSSO_{role_and_name}");
+        for (second, warns) in [("Admin_1/ben", false), ("Dev_1/ann", true)] {
+            let admins = [session("Admin_1/ann"), session(second)];
+            let governance = cluster_governance(&spec(json!({"rootAdmins": admins, "identity": {"preset": "EKS"}})));
+            assert_eq!(
+                admins_warning(&governance.expect("governance")).is_some(),
+                warns,
+                "{second}"
+            );
+        }
+    }
+
+    #[test]
     fn invalid_delegation_path_error_names_its_index() {
         let given = |path: &str| {
             convert_delegations(&[Delegation {

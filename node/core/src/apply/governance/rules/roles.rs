@@ -10,7 +10,7 @@ use crate::cluster_version::Feature;
 use crate::identity::Identity;
 use crate::loosening::Loosening;
 use crate::namespace::{Governance, RoleAssignments};
-use crate::obstacles::{MIN_ROOT_ADMINS, can_be_met, count_people};
+use crate::obstacles::{MIN_ROOT_ADMINS, can_be_met, count_people, count_people_by_name};
 use crate::outcome::Rejection;
 use crate::ownership;
 use crate::principal::{Principal, PrincipalKind};
@@ -44,7 +44,13 @@ pub(crate) fn root_admins_loosening(
     before: &BTreeSet<Principal>,
     after: &BTreeSet<Principal>,
 ) -> Option<Loosening> {
-    let [before, after] = [before, after].map(|admins| count_people(admins, &cluster.identity));
+    let [before, after] = [before, after].map(|admins| {
+        if cluster.has(Feature::UnreviewedRequests) {
+            count_people(admins, &cluster.identity)
+        } else {
+            count_people_by_name(admins, &cluster.identity)
+        }
+    });
     (cluster.has(Feature::ComposableSettings) && after < before.min(MIN_ROOT_ADMINS))
         .then(|| Loosening::new("fewer than two people remain admins of /".to_owned()))
 }
