@@ -133,4 +133,9 @@ async fn printed_names_and_commands_work_even_without_the_object() {
         let command = screen.lines().skip_while(|line| !line.starts_with(&caption)).nth(1);
         assert_shows(&terminal.capture(command.expect(&screen).trim()), 0, &[&outcome]);
     }
+
+    let abort = format!("rollout abort payments --request {running} --comment 'see {id}' --context bob");
+    assert_shows(&run(&abort), 0, &["Aborted"]);
+    let delivery = format!(r#""message": "aborted by user:bob: see {running}""#);
+    assert_shows(&run("activity payments -o json"), 0, &[&delivery]);
 }

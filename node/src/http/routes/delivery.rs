@@ -24,6 +24,7 @@ use confman_store::{ReadError, SnapshotView};
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed, iter_ancestry};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
+use crate::http::request_names::name_readable;
 use crate::http::routes::page_history::PageHistory;
 
 /// With several rollouts, the first of these states counts. A descendant queues what its ancestor is rolling out.
@@ -81,7 +82,7 @@ pub(super) fn of_request(
         .is_some_and(|found| found.state == DeliveryState::Delivered);
     if is_delivered && request.activates().is_some() {
         // People rely on an active switch, so it is in doubt even if the rollout is blocked on a later change.
-        return Ok(find_blocked(page.view.namespaces(), caller, &request.namespace, |_| true).or(delivery));
+        return Ok(find_blocked(page.view, caller, &request.namespace, |_| true).or(delivery));
     }
     Ok(delivery)
 }
@@ -147,8 +148,9 @@ pub(super) fn of_change(
             worst = Some(plain(state));
         }
     }
-    if worst.is_some() {
-        return Ok(worst);
+    if let Some(mut worst) = worst {
+        worst.message = name_readable(view, caller, &worst.message);
+        return Ok(Some(worst));
     }
     if let Some(replaced) = of_replaced_change(page, source, versions)? {
         return Ok(Some(replaced));
@@ -177,7 +179,7 @@ fn of_finished_change(
     if is_skipped_everywhere(view, source, index)? {
         return Ok(plain(DeliveryState::Skipped));
     }
-    let blocked = find_blocked(view.namespaces(), caller, source, is_idle);
+    let blocked = find_blocked(view, caller, source, is_idle);
     Ok(blocked.unwrap_or_else(|| plain(DeliveryState::Delivered)))
 }
 
@@ -225,11 +227,12 @@ pub(super) fn is_idle(rollout: &Rollout) -> bool {
 
 /// Describes the first blocked rollout that gets the values of `source` and `counts`.
 pub(super) fn find_blocked(
-    namespaces: &Namespaces,
+    view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
     source: &NamespacePath,
     counts: impl Fn(&Rollout) -> bool,
 ) -> Option<DeliveryView> {
+    let namespaces = view.namespaces();
     let may_read = |path: &NamespacePath| is_allowed(namespaces, caller, Action::ReadPublished, path);
     receiving_rollouts(namespaces, source)
         .into_iter()
@@ -239,7 +242,7 @@ pub(super) fn find_blocked(
                 return may_read(source).then(|| plain(DeliveryState::Blocked));
             }
             Some(DeliveryView {
-                message: format!("blocked: {cause}"),
+                message: format!("blocked: {}", name_readable(view, caller, cause)),
                 rollout: Some(owner.clone()),
                 ..plain(DeliveryState::Blocked)
             })

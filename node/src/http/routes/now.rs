@@ -289,8 +289,7 @@ impl Collector<'_, '_> {
                     Ok(())
                 })?;
                 if item.kind == NowKind::Switch
-                    && let Some(blocked) =
-                        delivery::find_blocked(view.namespaces(), &self.finder.caller, &item.namespace, |_| true)
+                    && let Some(blocked) = delivery::find_blocked(view, &self.finder.caller, &item.namespace, |_| true)
                 {
                     item.message = format!("{}; {}", item.message, blocked.message);
                 }

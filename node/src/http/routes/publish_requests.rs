@@ -166,9 +166,8 @@ async fn with_delivery(
         if let Some(found) = &mut shown.delivery {
             found.carriers = carriers::find(view, &finder, &request)?;
             found.steps = delivery::steps::find(view, &finder.caller, &request)?;
-            let carried = found.carriers.iter_mut().map(|carrier| &mut carrier.message);
-            for message in carried.chain([&mut found.message]) {
-                *message = name_readable(view, &finder.caller, message);
+            for carrier in &mut found.carriers {
+                carrier.message = name_readable(view, &finder.caller, &carrier.message);
             }
         }
         shown.unreached = unreached::find(gate, &finder.caller, &request)?;

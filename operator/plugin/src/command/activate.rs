@@ -6,6 +6,7 @@ use std::io::{self, IsTerminal as _};
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::internal::Rejection;
+use confman_api::names::request_name;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::setting_name::to_shown;
 use confman_api::temporary::ActivationBody;
@@ -72,7 +73,11 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         is_elsewhere = !narrow_to(&mut all, wanted, &paths);
     }
     let Standby {
-        name, id, namespace, ..
+        name,
+        id,
+        object_name,
+        namespace,
+        ..
     } = select(&all, wanted, within.as_ref(), args.end)?;
     if is_elsewhere && id.as_str() != wanted {
         confirm_elsewhere(options, wanted, namespace)?;
@@ -89,11 +94,12 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         print_effect(options, &request);
     }
     let verb = if args.end { "end" } else { "activate" };
+    let request = request_name(id, object_name.as_deref());
     let activation = nodes.client.activate(id, &body).await;
     let activation = activation.map_err(|error| nodes.to_failure_with(&format!("{verb} {name}"), &error, |rejection| {
         matches!(rejection, Rejection::Frozen { .. }).then(|| format!(
             "Only an urgent standby change that two admins requested or approved passes a freeze; `{KUBECTL_CONFMAN} review \
-             {id}` shows this one. Otherwise two admins lift the freeze: {KUBECTL_CONFMAN} unfreeze NAMESPACE"
+             {request}` shows this one. Otherwise two admins lift the freeze: {KUBECTL_CONFMAN} unfreeze NAMESPACE"
         ))
     }))?;
     print_warnings(&activation, Warning::ENDS_EARLY);

@@ -32,7 +32,6 @@ use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::released_clients::shows_delivery;
-use crate::http::request_names::name_readable;
 use crate::http::response::listing;
 use crate::http::routes::delivery;
 use crate::http::routes::page_history::PageHistory;
@@ -335,10 +334,7 @@ impl RequestListQuery {
             changed_keys: listed_changes.map(|change| change.key.clone()).collect(),
             temporary: activation::temporary_view(history, request)?,
             delivery: if self.with_delivery {
-                delivery::of_request(history, &self.actor, request)?.map(|mut found| {
-                    found.message = name_readable(view, &self.actor, &found.message);
-                    found
-                })
+                delivery::of_request(history, &self.actor, request)?
             } else {
                 None
             },
