@@ -16,8 +16,8 @@ use std::time::Instant;
 
 use confman_api::limits;
 use confman_core::idempotency::Idempotency;
-use confman_core::ids::NamespacePath;
-use confman_core::proposal::{Command, Proposal};
+use confman_core::ids::{NamespacePath, RequestId};
+use confman_core::proposal::{Command, Proposal, PublishHeld};
 use confman_replication::leader::{Leader, wait_for_metrics_change};
 pub use confman_replication::write::ProposeError;
 use confman_replication::write::{RetryAction, RetryPolicy, WriteAttempt, WriteResult};
@@ -275,4 +275,13 @@ impl Proposer {
         self.inner.metrics.record_forward(started.elapsed());
         result
     }
+}
+
+/// Returns the command with which the leader takes the next step of the held request `id`.
+pub(crate) fn publish_command(id: &RequestId) -> Command {
+    Command::PublishHeld(PublishHeld {
+        request_id: id.clone(),
+        verdict: None,
+        refusal: None,
+    })
 }

@@ -18,7 +18,6 @@ use confman_core::hold::Hold;
 use confman_core::ids::{LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::{Outcome, Rejection};
-use confman_core::proposal::{Command, PublishHeld};
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::rests_on_teams;
 use confman_core::state::StateView as _;
@@ -29,7 +28,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::expiries::Expiries;
 use crate::auth::access::lineage;
-use crate::raft::propose::{ProposeError, Proposer};
+use crate::raft::propose::{ProposeError, Proposer, publish_command};
 use crate::time::now;
 use crate::validate::Validator;
 
@@ -267,14 +266,6 @@ fn rules_revision(state: &StateReader) -> Digest {
     let (namespaces, cluster) = (state.namespaces(), state.cluster());
     let last = namespaces.values().map(|namespace| namespace.revision).max();
     Digest::of_canonical(&(last, cluster.as_ref().map(|cluster| &cluster.identity)))
-}
-
-fn publish_command(id: &RequestId) -> Command {
-    Command::PublishHeld(PublishHeld {
-        request_id: id.clone(),
-        verdict: None,
-        refusal: None,
-    })
 }
 
 /// Returns request `id` as its next timed step would leave it, or `None` if that step would be rejected.

@@ -6,11 +6,11 @@ use std::time::Instant;
 
 use confman_core::ids::RequestId;
 use confman_core::outcome::{Outcome, Rejection};
-use confman_core::proposal::{Command, Proposal, PublishHeld};
+use confman_core::proposal::Proposal;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, RequestState, Subject};
 use confman_replication::write::{WriteAttempt, WriteResult};
 
-use super::Proposer;
+use super::{Proposer, publish_command};
 use crate::telemetry::metrics::command_name;
 use crate::telemetry::spans::Span;
 
@@ -59,11 +59,7 @@ impl Proposer {
 
     /// Returns the result that replaces the `submitted` one, or `None` if that still holds.
     async fn publish(&self, id: &RequestId, submitted: &Outcome) -> Option<WriteResult> {
-        let command = Command::PublishHeld(PublishHeld {
-            request_id: id.clone(),
-            verdict: None,
-            refusal: None,
-        });
+        let command = publish_command(id);
         let (name, started) = (command_name(&command), Instant::now());
         // The submission still holds its write permit.
         let result = self.append_internal(command).await;
