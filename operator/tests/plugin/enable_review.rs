@@ -10,7 +10,7 @@ use crate::reviews::assert_shows;
 use crate::terminal::Terminal;
 
 /// Starts a cluster that `platform` owns, with the namespace `/shop`, where Ada is an editor.
-async fn start() -> Cluster {
+pub(crate) async fn start_owned_shop() -> Cluster {
     let cluster = Box::pin(Cluster::owned_by("platform")).await;
     let spec = json!({"clusterRef": {"name": "demo"}, "path": "/shop", "roles": {"editor": ["user:ada"]}});
     let created = cluster.world.create("platform", "confignamespaces", "shop", spec).await;
@@ -34,7 +34,7 @@ fn as_owner(terminal: &Terminal, arguments: &str, code: i32, parts: &[&str]) -> 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn owner_changes_values_alone() {
-    let cluster = start().await;
+    let cluster = start_owned_shop().await;
     let terminal = &cluster.terminal();
     terminal.capture("echo colour=red > app.env");
     for (arguments, shown) in [
@@ -84,7 +84,7 @@ async fn owner_changes_values_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn review_is_turned_on_once_and_the_new_admin_can_approve() {
-    let cluster = start().await;
+    let cluster = start_owned_shop().await;
     let terminal = &cluster.terminal();
     as_owner(terminal, "enable-review --admins platform --yes", 3, &["two people"]);
     as_owner(

@@ -11,6 +11,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Child;
 
 use crate::cluster::Cluster;
+use crate::enable_review::start_owned_shop;
 use crate::reviews::assert_shows;
 use crate::terminal::Terminal;
 
@@ -96,6 +97,24 @@ async fn two_users_review_in_browser() {
         .status()
         .await;
     assert!(status.expect("the script runs").success());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dry_run_tells_owner_that_submitting_publishes() {
+    let cluster = start_owned_shop().await;
+    let terminal = cluster.terminal();
+    for (user, approvals, state) in [("platform", 0, "Published"), ("ada", 1, "PendingReview")] {
+        let console = Console::start(&terminal, user).await;
+        let identity = console.call("/api/v1/whoami", None, 200).await;
+        assert_eq!(identity["clusterOwner"], "user:platform");
+        let body = json!({"namespace": "/shop", "changes": [{"key": user, "value": 1}]});
+        let plan = console
+            .call("/api/v1/publish-requests?dryRun=true", Some(body.clone()), 200)
+            .await;
+        assert_eq!(plan["requiredApprovals"], approvals, "{user}");
+        let submitted = console.call("/api/v1/publish-requests", Some(body), 201).await;
+        assert_eq!(submitted["state"], state, "{user}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -59,7 +59,16 @@ fn upgrade_with_old_values(demo: &DemoContext<'_>) -> anyhow::Result<()> {
         SYSTEM_NAMESPACE,
         "--reuse-values",
     ];
-    Helm::for_kubectl(&demo.kubectl).run(demo.console, &upgrade)?;
+    let helm = Helm::for_kubectl(&demo.kubectl);
+    let with_new_owner = [&upgrade[..], &["--set", "cluster.owner=cleo"]].concat();
+    let refusal = helm.run(demo.console, &with_new_owner).err();
+    let refusal = format!("{:#}", refusal.context("Helm accepted a new owner")?);
+    anyhow::ensure!(
+        refusal.contains("cluster.owner cannot be added or changed"),
+        "{refusal}"
+    );
+
+    helm.run(demo.console, &upgrade)?;
     let after = await_reconciled(demo, CONFMAN_CLUSTER)?;
     let (before, after) = (&before["spec"], &after["spec"]);
     anyhow::ensure!(before == after, "Helm changed {before} to {after}");
