@@ -96,14 +96,21 @@ impl Volume {
     /// Prepares the volume for a start, as the node does when it opens its data directory.
     ///
     /// A member applies committed entries even before its own log has synced them. After a crash in that window,
-    /// openraft purges the log up to the state, and a purged log needs a snapshot that is at least as new.
+    /// openraft purges the log up to the state, and a purged log needs a snapshot that is at least as new. If the
+    /// crash has also lost a truncation, the entries that the state supersedes are removed.
     pub fn open(&self) {
         let mut contents = self.contents.lock();
         let applied = contents.state.applied;
         let in_snapshot = contents.snapshot.as_ref().and_then(|snapshot| snapshot.applied);
-        let is_ahead = applied > contents.visible.last() && in_snapshot < applied;
+        let superseding = applied.filter(|applied| contents.visible.conflicts_with(*applied));
+        let is_ahead = (applied > contents.visible.last() || superseding.is_some()) && in_snapshot < applied;
         if is_ahead && !is_enabled(Mutation::SnapshotBehindTheState) {
             contents.snapshot = Some(Arc::clone(&contents.state));
+        }
+        if let Some(applied) = superseding {
+            contents.durable.entries.clear();
+            contents.durable.purge(applied);
+            contents.visible = contents.durable.clone();
         }
     }
 

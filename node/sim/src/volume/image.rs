@@ -22,6 +22,18 @@ impl LogImage {
         last.or(self.purged)
     }
 
+    /// Returns whether the log ends with entries that cannot belong to a log with the committed entry `applied`.
+    pub(super) fn conflicts_with(&self, applied: LogId) -> bool {
+        let Some(last) = self.last() else {
+            return false;
+        };
+        if last.index < applied.index {
+            return last > applied;
+        }
+        let stored = self.entries.get(&applied.index);
+        last < applied || stored.is_some_and(|entry| entry.log_id != applied)
+    }
+
     pub(super) fn append(&mut self, entries: &[Entry]) {
         let entries = entries.iter().map(|entry| (entry.log_id.index, entry.clone()));
         self.entries.extend(entries);

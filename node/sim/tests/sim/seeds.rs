@@ -66,6 +66,13 @@ fn no_invariant_is_violated_whatever_the_seed() {
 }
 
 #[test]
+fn member_restarts_after_crash_loses_truncation_of_its_log() {
+    // A deposed leader with a slow disk applies its successor's entry, and crashes before its log has synced.
+    let report = run_seed(711_144);
+    assert!(report.violations.is_empty(), "{report}");
+}
+
+#[test]
 fn same_seed_gives_same_run() {
     for seed in [3, 1_000, u64::MAX] {
         let (once, again) = (run_seed(seed), run_seed(seed));
