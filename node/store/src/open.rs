@@ -216,10 +216,10 @@ fn align_state_and_log(state: &SharedState, log: &OpenedLog) -> Result<(), OpenE
         build(state).map_err(OpenError::State)?;
     }
     if is_superseded {
-        let purge_result = log.store.enqueue_purge(applied);
-        purge_result
-            .and_then(|()| log.store.enqueue_truncate(Some(applied)))
-            .map_err(OpenError::Match)?;
+        // The snapshot covers every committed entry. Truncating first lowers the floor, so a crash after either step
+        // leaves a log that opens.
+        log.store.enqueue_truncate(log.purged).map_err(OpenError::Match)?;
+        log.store.enqueue_purge(applied).map_err(OpenError::Match)?;
     }
     Ok(())
 }

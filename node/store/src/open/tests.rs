@@ -7,7 +7,9 @@ use openraft::storage::RaftLogStorage as _;
 use tempfile::TempDir;
 
 use crate::snapshot::build;
-use crate::test_store::{append_in_term, append_up_to, log_id, open, start_raft, temp_store, write};
+use crate::test_store::{
+    append_in_term, append_up_to, child_dir, log_id, open, run_crashing_child, start_raft, temp_store, write,
+};
 
 /// The last applied index. The other members committed it in term 3.
 const APPLIED: u64 = 8;
@@ -49,5 +51,29 @@ async fn entries_superseded_by_snapshot_are_dropped_on_open() {
         drop(leader);
         fs::rename(leader_dir.path().join("snapshots"), dir.path().join("snapshots")).expect("it can be moved");
         assert_log_resumes_after_applied(dir.path()).await;
+    }
+}
+
+#[tokio::test]
+async fn crash_while_dropping_superseded_entries_is_repaired_on_next_open() {
+    const TEST: &str = "open::tests::crash_while_dropping_superseded_entries_is_repaired_on_next_open";
+    if let Some(dir) = child_dir() {
+        drop(open(&dir));
+        return;
+    }
+    for (term, last) in SUPERSEDED_TAILS {
+        for point in ["log-before-write", "log-after-write", "log-before-floor"] {
+            for hit in 1.. {
+                let dir = dir_with_log(term, last).await;
+                write(&open(dir.path()), APPLIED, Vec::new());
+                let status = run_crashing_child(TEST, &format!("{point}:{hit}"), dir.path());
+                if status.success() {
+                    assert!(hit > 1, "{point} is never reached");
+                    break;
+                }
+                assert_eq!(status.code(), None, "the child fails before {point}:{hit}");
+                assert_log_resumes_after_applied(dir.path()).await;
+            }
+        }
     }
 }
