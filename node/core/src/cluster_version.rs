@@ -94,7 +94,7 @@ pub enum Feature {
     /// A revert records which request it takes back.
     RecordedReverts,
     /// A request needs no approval under `minApprovers: 0`, and a new cluster can have an owner. A new namespace's
-    /// looser workflow waits in a governance request, and a root admin listed as an AWS session counts as a person.
+    /// looser workflow waits in a governance request, and the ARN of a trusted AWS session counts as a person.
     UnreviewedRequests,
 }
 

@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::access::{Action, Role};
+use crate::cluster::ClusterRecord;
+use crate::cluster_version::Feature;
 use crate::identity::{CERTIFICATE_REALM, Identity};
 use crate::namespace::{ConfigNamespace, approver_rules, effective_workflow, is_authorized, iter_lineage};
 use crate::principal::{Actor, Principal, PrincipalKind};
@@ -14,30 +16,47 @@ use crate::review_rules::ApproverRule;
 /// One root admin requests a change of `/`, and another approves it.
 pub(crate) const MIN_ROOT_ADMINS: usize = 2;
 
-/// The most people that `subjects` may stand for.
-pub(crate) fn count_people<'a>(subjects: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> usize {
-    let mut people = BTreeSet::new();
-    for subject in subjects {
-        if subject.kind == PrincipalKind::Group {
-            return usize::MAX;
-        }
-        // An AWS session keeps the roles of its ARN. A login that is an alias never acts with its own roles.
-        let actor = identity.resolve_actor(&Actor::new(subject.clone()));
-        if identity.may_be_human(subject) && actor.subjects().any(|held| held == subject) {
-            people.insert(actor.principal);
-        }
-    }
-    people.len()
+/// Tells which people the subjects of roles and rules stand for.
+#[derive(Clone, Copy)]
+pub(crate) struct People<'a> {
+    identity: &'a Identity,
+    counts_sessions: bool,
 }
 
-/// Like [`count_people`], where a person must be listed by name and not by the ARN of an AWS session.
-pub(crate) fn count_people_by_name<'a>(
-    subjects: impl IntoIterator<Item = &'a Principal>,
-    identity: &Identity,
-) -> usize {
-    let is_name =
-        |subject: &&Principal| subject.kind == PrincipalKind::Group || identity.resolve_person(subject) == **subject;
-    count_people(subjects.into_iter().filter(is_name), identity)
+impl<'a> People<'a> {
+    pub(crate) fn new(identity: &'a Identity) -> Self {
+        Self {
+            identity,
+            counts_sessions: true,
+        }
+    }
+
+    /// For rules that old log entries replay through. Those did not count the ARN of an AWS session.
+    pub(crate) fn at_version_of(cluster: &'a ClusterRecord) -> Self {
+        Self {
+            identity: &cluster.identity,
+            counts_sessions: cluster.has(Feature::UnreviewedRequests),
+        }
+    }
+
+    /// The most people that `subjects` may stand for.
+    pub(crate) fn count<'s>(self, subjects: impl IntoIterator<Item = &'s Principal>) -> usize {
+        let mut people = BTreeSet::new();
+        for subject in subjects {
+            if subject.kind == PrincipalKind::Group {
+                return usize::MAX;
+            }
+            people.extend(self.find(subject));
+        }
+        people.len()
+    }
+
+    /// An AWS session keeps the roles of its ARN. A login that is an alias never acts with its own roles.
+    fn find(self, subject: &Principal) -> Option<Principal> {
+        let actor = self.identity.resolve_actor(&Actor::new(subject.clone()));
+        let has_roles = actor.principal == *subject || (self.counts_sessions && actor.groups.contains(subject));
+        (has_roles && self.identity.may_be_human(subject)).then_some(actor.principal)
+    }
 }
 
 /// The most machines that `subjects` may stand for.
@@ -63,24 +82,28 @@ pub(crate) fn authorized_subjects(lineage: &[Arc<ConfigNamespace>], action: Acti
 }
 
 /// The most people, or machines if the rule is for them, who are among the subjects of `rule` and among `reviewers`.
-pub(crate) fn count_named(rule: &ApproverRule, reviewers: &BTreeSet<&Principal>, identity: &Identity) -> usize {
+pub(crate) fn count_named(rule: &ApproverRule, reviewers: &BTreeSet<&Principal>, people: People<'_>) -> usize {
     let named = rule.subjects.iter();
     let possible: Vec<&Principal> = if reviewers.iter().any(|subject| rule.treats_as_group(subject)) {
         named.collect()
     } else if rule.subjects.iter().any(|subject| rule.treats_as_group(subject)) {
         reviewers.iter().copied().collect()
-    } else {
+    } else if rule.machines {
         named.filter(|subject| reviewers.contains(subject)).collect()
+    } else {
+        let reviewing: BTreeSet<Principal> = reviewers.iter().filter_map(|subject| people.find(subject)).collect();
+        let is_reviewer = |subject: &&Principal| people.find(subject).is_some_and(|person| reviewing.contains(&person));
+        named.filter(is_reviewer).collect()
     };
     if rule.machines {
-        count_machines(possible, identity)
+        count_machines(possible, people.identity)
     } else {
-        count_people_by_name(possible, identity)
+        people.count(possible)
     }
 }
 
-pub(crate) fn can_be_met(rule: &ApproverRule, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> bool {
-    count_named(rule, &authorized_subjects(lineage, rule.required_action()), identity) >= usize::from(rule.count)
+pub(crate) fn can_be_met(rule: &ApproverRule, lineage: &[Arc<ConfigNamespace>], people: People<'_>) -> bool {
+    count_named(rule, &authorized_subjects(lineage, rule.required_action()), people) >= usize::from(rule.count)
 }
 
 /// A setting that keeps changes from being published.
@@ -101,19 +124,17 @@ pub fn find_obstacles(lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> 
     let mut obstacles = Vec::new();
     let mut add = |field, message| obstacles.push(Obstacle { field, message });
     let workflow = effective_workflow(iter_lineage(lineage));
-    let (needed, people) = (
-        workflow.min_approvers,
-        count_people(reviewers.iter().copied(), identity),
-    );
-    if workflow.require_approval && people < usize::from(needed) {
+    let people = People::new(identity);
+    let (needed, publishers) = (workflow.min_approvers, people.count(reviewers));
+    if workflow.require_approval && publishers < usize::from(needed) {
         let message = format!(
-            "{path} needs {needed} approvals, but the number of people with the role publisher is {people}; grant that \
+            "{path} needs {needed} approvals, but the number of people with the role publisher is {publishers}; grant that \
              role, or lower minApprovers"
         );
         add("workflow.minApprovers", message);
     }
     for (owner, rule) in approver_rules(lineage) {
-        if !can_be_met(rule, lineage, identity) {
+        if !can_be_met(rule, lineage, people) {
             let role = rule.required_action().minimum_role();
             let message =
                 format!("nobody in {path} can give {rule}; grant them the role {role}, or change the rule of {owner}");
@@ -121,7 +142,7 @@ pub fn find_obstacles(lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> 
         }
     }
     let admins = own.settings.governance.roles.get(&Role::Admin).into_iter().flatten();
-    if path.is_root() && identity.owner.is_none() && count_people(admins, identity) < MIN_ROOT_ADMINS {
+    if path.is_root() && identity.owner.is_none() && people.count(admins) < MIN_ROOT_ADMINS {
         let message = "/ has only one person as admin, so nobody can approve a new admin or lift a freeze of /; add \
                        one with confman-node recover-admins";
         add("roles.admin", message.to_owned());

@@ -2,7 +2,7 @@
 //! admins are two people.
 
 use crate::identity::Identity;
-use crate::obstacles::{MIN_ROOT_ADMINS, count_people};
+use crate::obstacles::{MIN_ROOT_ADMINS, People};
 use crate::principal::{Actor, Principal};
 
 /// Begins the comment of `cluster.initialised` in a cluster with an owner.
@@ -12,7 +12,7 @@ pub(crate) const REVIEW_IS_ON: &str = "review is on";
 
 /// Returns whether `admins` could review each other's changes. An owner with a shared login does not count.
 pub fn are_two_people<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
-    count_people(admins, &identity.without_owner()) >= MIN_ROOT_ADMINS
+    People::new(&identity.without_owner()).count(admins) >= MIN_ROOT_ADMINS
 }
 
 /// Explains why a cluster with an owner cannot have these root `admins`: they neither leave it to the owner, nor are
@@ -30,7 +30,7 @@ pub(crate) fn find_conflict(admins: &[&Principal], identity: &Identity) -> Optio
         ));
     }
     let others = admins.iter().copied().filter(|admin| !identity.is_owner(admin));
-    (count_people(others, identity) > 0).then(|| {
+    (People::new(identity).count(others) > 0).then(|| {
         format!("review needs two people, and the owner {owner} does not count as one; add a second personal account")
     })
 }

@@ -10,7 +10,7 @@ pub use crate::compat::reviewers::*;
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
-use crate::obstacles::{authorized_subjects, count_named};
+use crate::obstacles::{People, authorized_subjects, count_named};
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{
     CoveringPullRequest, Evidence, Operation, PublishRequest, RequestState, RequiredRule, Step, Subject,
@@ -508,7 +508,7 @@ pub fn can_rule_be_met(
         .iter()
         .chain(required.reviewers.iter().filter(is_free))
         .collect();
-    count_named(&rule, &reviewers, identity) >= usize::from(rule.count)
+    count_named(&rule, &reviewers, People::new(identity)) >= usize::from(rule.count)
 }
 
 /// Returns whether a descendant's rule asks `actor` to approve `request`. Such a person may read and review it without a

@@ -13,7 +13,7 @@ use crate::apply::journal::Journal;
 use crate::ids::NamespacePath;
 use crate::loosening::Loosening;
 use crate::namespace::Channel;
-use crate::obstacles::count_people_by_name;
+use crate::obstacles::People;
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
 use crate::proposal::RecoverAdmins;
@@ -25,11 +25,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
     let lineage = context.existing_lineage(&path)?;
     let root = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     check_length("reason", Some(&command.reason), RecoverAdmins::MAX_REASON_BYTES)?;
-    if let Some(machine) = command
-        .admins
-        .iter()
-        .find(|it| count_people_by_name([*it], identity) == 0)
-    {
+    let people = People::at_version_of(context.cluster()?);
+    if let Some(machine) = command.admins.iter().find(|it| people.count([*it]) == 0) {
         let detail = format!("{machine} cannot approve; name a person, not a machine or an alias");
         Err(invalid_field("admins", detail))?;
     }

@@ -10,7 +10,7 @@ use crate::cluster_version::Feature;
 use crate::identity::Identity;
 use crate::loosening::Loosening;
 use crate::namespace::{Governance, RoleAssignments};
-use crate::obstacles::{MIN_ROOT_ADMINS, can_be_met, count_people, count_people_by_name};
+use crate::obstacles::{MIN_ROOT_ADMINS, People, can_be_met};
 use crate::outcome::Rejection;
 use crate::ownership;
 use crate::principal::{Principal, PrincipalKind};
@@ -44,13 +44,7 @@ pub(crate) fn root_admins_loosening(
     before: &BTreeSet<Principal>,
     after: &BTreeSet<Principal>,
 ) -> Option<Loosening> {
-    let [before, after] = [before, after].map(|admins| {
-        if cluster.has(Feature::UnreviewedRequests) {
-            count_people(admins, &cluster.identity)
-        } else {
-            count_people_by_name(admins, &cluster.identity)
-        }
-    });
+    let [before, after] = [before, after].map(|admins| People::at_version_of(cluster).count(admins));
     (cluster.has(Feature::ComposableSettings) && after < before.min(MIN_ROOT_ADMINS))
         .then(|| Loosening::new("fewer than two people remain admins of /".to_owned()))
 }
@@ -78,14 +72,14 @@ pub(crate) fn check_new_approver_rules<V: StateView>(
         {
             Err(invalid_field(&format!("workflow.approvers[{index}].keys"), cause))?;
         }
-        if can_be_met(rule, lineage, &cluster.identity) {
+        if can_be_met(rule, lineage, People::at_version_of(cluster)) {
             continue;
         }
         let mut is_met_below = false;
         for descendant in context.view.namespaces_below(&own.path).map_err(ApplyError::Storage)? {
             let mut below = context.lineage(&descendant.path)?;
             below.retain(|it| it.path.is_below(&own.path));
-            is_met_below |= can_be_met(rule, &[&below, lineage].concat(), &cluster.identity);
+            is_met_below |= can_be_met(rule, &[&below, lineage].concat(), People::at_version_of(cluster));
         }
         if !is_met_below {
             let who = if rule.machines { "machines" } else { "people" };
