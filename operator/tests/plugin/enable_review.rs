@@ -133,6 +133,29 @@ async fn review_is_turned_on_once_and_the_new_admin_can_approve() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn eks_owner_onboards_and_turns_review_on_with_session_arns() {
+    const ROLE: &str = "arn:aws:sts::111122223333:assumed-role/AWSReservedSSO_Admin_2c3d";
+    let spec = json!({"owner": format!("user:kubernetes/{ROLE}/ann-example.com"), "identity": {"preset": "EKS"}});
+    let cluster = Box::pin(Cluster::starting_with(spec)).await;
+    Box::pin(cluster.serve()).await;
+    let terminal = cluster.terminal();
+    let ann = format!("kubectl confman --context admin --as {ROLE}/ann-example.com --as-group system:masters");
+    let ben = format!("kubectl confman --context admin --as {ROLE}/ben-example.com");
+    let enable = format!("enable-review --admins {ROLE}/ben-example.com --yes");
+
+    assert_shows(&terminal.capture(&format!("{ann} onboard /shop --apply")), 0, &[]);
+    for (arguments, shown) in [
+        ("submit shop/limit 1", "published as version 1"),
+        (&enable, "Review is on."),
+        ("submit shop/limit 2", "0 of 1 approvals"),
+    ] {
+        assert_shows(&terminal.capture(&format!("{ann} {arguments}")), 0, &[shown]);
+    }
+    let approved = terminal.capture_confirmed(&format!("{ben} approve"));
+    assert_shows(&approved, 0, &["published as version 2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn refused_bootstrap_stalls_the_cluster_and_ends_onboarding() {
     let cluster = Box::pin(Cluster::starting_with(
         json!({"owner": "user:minikube-user", "rootAdmins": ["user:ada"]}),

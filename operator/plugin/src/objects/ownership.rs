@@ -27,6 +27,15 @@ pub(crate) fn root_admins(cluster: &ConfmanCluster) -> Vec<String> {
     cluster.spec.all_root_admins()
 }
 
+/// Like [`root_admins`], under the names that the nodes report for their changes. An AWS session has another one there.
+pub(crate) fn resolved_root_admins(cluster: &ConfmanCluster) -> Vec<String> {
+    let Ok(governance) = cluster_governance(&cluster.spec) else {
+        return root_admins(cluster);
+    };
+    let resolve = |admin: &Principal| governance.identity.resolve_person(admin).to_string();
+    governance.root_admins.iter().map(resolve).collect()
+}
+
 /// Explains what `login` must expect with review on, unless it may be a person.
 pub(crate) fn machine_notice(cluster: &ConfmanCluster, login: &Principal) -> Option<String> {
     let identity = cluster_governance(&cluster.spec).ok()?.identity.with_defaults();

@@ -14,7 +14,7 @@ use super::plan::Plan;
 use super::protection;
 use crate::governance::Governed;
 use crate::objects::conditions::{find, find_true};
-use crate::objects::ownership::root_admins;
+use crate::objects::ownership::resolved_root_admins;
 use crate::request::{self, status_digest};
 use crate::text::comma_separated;
 
@@ -203,7 +203,7 @@ fn delegation_step(input: &Input, cluster: &ConfmanCluster) -> Step {
     if let Some(pending) = governance.pending {
         let is_person = |admin: &&String| admin.starts_with("user:") || admin.starts_with("group:");
         let has_acted = |admin: &&String| **admin == pending.requested_by || pending.approved_by.contains(admin);
-        let admins = root_admins(cluster);
+        let admins = resolved_root_admins(cluster);
         let others = admins.iter().filter(|it| is_person(it) && !has_acted(it));
         let approvers = match others.cloned().collect::<Vec<_>>().join(", ").as_str() {
             "" => "another root admin, but spec.rootAdmins has none".to_owned(),

@@ -878,6 +878,10 @@ fn stamp_of_a_non_admin_is_renewed_unless_it_covers_other_settings() {
 #[test]
 fn pending_delegation_names_the_other_root_admins() {
     let mut objects = Objects::after_setup();
+    let spec = &mut objects.get("ConfmanCluster", "demo")["spec"];
+    spec["identity"] = json!({"preset": "EKS"});
+    let session = "user:kubernetes/arn:aws:sts::1:assumed-role/AWSReservedSSO_Admin_1/ann";
+    spec["rootAdmins"] = json!(["user:ann", session, "user:bob", "key:ops"]);
     objects.set_condition("ConfigNamespace", "shop", "Stalled", "NotDelegated");
     objects.get("ConfmanCluster", "demo")["status"] =
         json!({"governance": {"requestId": "pr-1", "digest": "d", "requestedBy": "user:ann", "loosens": "more"}});

@@ -17,7 +17,7 @@ use crate::objects::conditions::find_true;
 use crate::objects::delegation;
 use crate::objects::held::Hold;
 use crate::objects::json_patch::{JsonPatch, remove_annotation, set_annotation};
-use crate::objects::ownership::{is_review_off, root_admins};
+use crate::objects::ownership::{is_review_off, resolved_root_admins, root_admins};
 use crate::output::to_yaml_file;
 use crate::text::sanitize;
 
@@ -164,7 +164,7 @@ async fn approve(
         recovery.print_once(sanitize(&format!("{target}: {reason}")))?;
         return Ok(Step::Postponed);
     }
-    if is_review_off(&recovery.cluster) && root_admins(&recovery.cluster).contains(&pending.requested_by) {
+    if is_review_off(&recovery.cluster) && resolved_root_admins(&recovery.cluster).contains(&pending.requested_by) {
         return Ok(Step::Wait(format!("the nodes have yet to apply {target}")));
     }
     let connection = recovery.connect_to(object);
