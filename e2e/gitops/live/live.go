@@ -65,6 +65,15 @@ func (k Kubernetes) Apply(t *testing.T, manifest string) {
 	})
 }
 
+// AwaitCRDs waits until every CRD is established. A controller that starts earlier may exit.
+func (k Kubernetes) AwaitCRDs(t *testing.T) {
+	t.Helper()
+	// kubectl fails at once for a CRD that has no conditions yet.
+	Eventually(t, "the CRDs are established", func() error {
+		return k.Kubectl("admin", "wait", "--for=condition=Established", "crd", "--all", "--timeout=2m").Run()
+	})
+}
+
 // Delegate lets the ServiceAccount of a tool declare and ask below /teams/TEAM, where bob and cleo review.
 func (k Kubernetes) Delegate(t *testing.T, team, toolNamespace, account string) {
 	t.Helper()

@@ -26,6 +26,7 @@ func StartFluxControllers(t *testing.T, kubernetes Kubernetes) {
 		Check(t, err)
 		kubernetes.Apply(t, string(manifest))
 	}
+	kubernetes.AwaitCRDs(t)
 	address := ReserveAddress(t)
 	run(t, kubernetes, "source-controller", "--storage-path="+t.TempDir(), "--storage-addr="+address, "--storage-adv-addr="+address)
 	run(t, kubernetes, "kustomize-controller", "--feature-gates=CancelHealthCheckOnNewRevision=true")

@@ -51,10 +51,7 @@ spec:
 func installCRDs(t *testing.T, c cluster, sources string) {
 	folder := filepath.Join(sources, "manifests/crds")
 	live.Output(t, c.Kubectl("admin", "apply", "--server-side", "-k", folder))
-	// kubectl fails at once for a CRD that has no conditions yet.
-	eventually(t, "the CRDs are established", func() error {
-		return c.Kubectl("admin", "wait", "--for=condition=Established", "crd", "--all", "--timeout=2m").Run()
-	})
+	c.AwaitCRDs(t)
 }
 
 func configureArgoCD(t *team) {
