@@ -7727,7 +7727,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.7.0
+          image: localhost/confman-operator:0.8.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -7740,7 +7740,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.7.0"
+              value: "localhost/confman-node:0.8.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -7807,7 +7807,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.7.0
+          image: localhost/confman-operator:0.8.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -7820,7 +7820,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.7.0"
+              value: "localhost/confman-node:0.8.0"
           ports:
             - name: observe
               containerPort: 8081
