@@ -47,7 +47,7 @@ pub use rollout_cases::RolloutCases;
 pub use rollout_variants::OPERATOR_KILL_STEPS;
 pub use tutorial::run_tutorial_on_new_cluster;
 
-const SAMPLES: &str = "manifests/samples/";
+const SAMPLES: &str = "e2e/src/story/samples/";
 /// Name of the `ConfmanCluster`, and of its client Service.
 pub const CLUSTER: &str = "demo";
 /// Name of the `ConfigNamespace`.

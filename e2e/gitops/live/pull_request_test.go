@@ -320,7 +320,7 @@ func awaitNextSecond() {
 func (c *cluster) create(t *testing.T, token string, identity Object) {
 	t.Helper()
 	for _, sample := range []string{"namespace.yaml", "people.yaml"} {
-		manifest, err := os.ReadFile("../../../manifests/samples/" + sample)
+		manifest, err := os.ReadFile("../../../e2e/src/story/samples/" + sample)
 		Check(t, err)
 		c.Apply(t, strings.ReplaceAll(string(manifest), Home, c.Namespace))
 	}

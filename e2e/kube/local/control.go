@@ -93,7 +93,7 @@ func (c *cluster) apiserver() component {
 		arguments = append(arguments, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
 			fmt.Sprintf("--secure-port=%d", c.facts.APIServerPort), "--endpoint-reconciler-type=none",
 			// Tests read what the policy that we advise writes down.
-			"--audit-policy-file="+filepath.Join(os.Getenv("CONFMAN_KUBE_SOURCES"), "../../manifests/audit-policy.yaml"),
+			"--audit-policy-file="+filepath.Join(os.Getenv("CONFMAN_KUBE_SOURCES"), "../../manifests/kube-apiserver/audit-policy.yaml"),
 			"--audit-log-path="+c.logFile("audit"))
 	} else {
 		arguments = append(arguments, "--bind-address=0.0.0.0", "--advertise-address="+nodeAddress,

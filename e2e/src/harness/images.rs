@@ -148,7 +148,7 @@ mod tests {
         let mut replacements = pushed_image_replacements(|name| Some(format!("here/{name}:1")))?;
         let installer = role_subject("system:serviceaccount:ci:deployer");
         replacements.push(("user:admin".to_owned(), installer));
-        let samples = copy_manifest("manifests/samples/", dir.path(), &replacements)?;
+        let samples = copy_manifest("e2e/src/story/samples/", dir.path(), &replacements)?;
         let nodes = fs::read_to_string(Path::new(&samples).join("nodes.yaml"))?;
         assert!(nodes.contains("image: here/CONFMAN_NODE_IMAGE:1"), "{nodes}");
         assert!(nodes.contains("- serviceaccount:ci/deployer"), "{nodes}");

@@ -6,7 +6,7 @@ use crate::harness::kubectl::{check_condition, condition, text_at};
 
 const KIND: &str = "configset";
 const NAME: &str = "payments";
-const MANIFEST: &str = "manifests/samples/values/payments.yaml";
+const MANIFEST: &str = "e2e/src/story/samples/values/payments.yaml";
 
 /// ada applies the sample, and bob approves all of its keys at once.
 pub(super) fn publish(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {

@@ -84,7 +84,7 @@ fn image_repository_and_tag<'a>(replacements: &'a [Replacement], name: &str) -> 
 
 /// Creates the reader's API key, applies the samples, and waits until the cluster and all its namespaces are ready.
 pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    demo.apply("manifests/samples/namespace.yaml")?;
+    demo.apply("e2e/src/story/samples/namespace.yaml")?;
     create_api_key(demo)?;
     if demo.runs_first_release() {
         let key = reader_api_key(demo)?;

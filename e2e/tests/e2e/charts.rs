@@ -288,7 +288,7 @@ fn upgrade(console: &Console, kubectl: &Kubectl, release: Release) -> anyhow::Re
     for manifest in [
         NAMESPACE_MANIFEST,
         "e2e/testdata/monitoring.yaml",
-        "manifests/samples/namespace.yaml",
+        "e2e/src/story/samples/namespace.yaml",
     ] {
         kubectl.run(console, None, &["apply", "-f", manifest])?;
     }
@@ -296,7 +296,7 @@ fn upgrade(console: &Console, kubectl: &Kubectl, release: Release) -> anyhow::Re
 
     install(console, &helm, "confman-crds", released_crds, &["--wait"])?;
     // Neither the operator nor admission runs here, so the test creates the objects that they would leave.
-    kubectl.run(console, None, &["apply", "-f", "manifests/samples/nodes.yaml"])?;
+    kubectl.run(console, None, &["apply", "-f", "e2e/src/story/samples/nodes.yaml"])?;
     let released_uids = uids(kubectl, &PRESERVED[..2])?;
     install(console, &helm, "confman-crds", CRDS_CHART, &["--wait"])?;
     expect_resources_to_be_stored_unchanged(kubectl, release)?;

@@ -28,7 +28,7 @@ spec:
 #[test]
 fn rendered_manifest_has_the_digests_and_terms_of_admission() {
     for text in [
-        include_str!("../../../manifests/samples/values/payments.yaml"),
+        include_str!("../../../e2e/src/story/samples/values/payments.yaml"),
         include_str!("../../../e2e/src/story/checkout-values.yaml"),
         EVERY_FIELD,
     ] {

@@ -104,7 +104,7 @@ async fn crds_are_structural_and_served() {
 async fn samples_apply_in_file_name_order() {
     World::empty().await;
     let client = confman_operator_testing::kubernetes::client("admin").await;
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/samples");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../e2e/src/story/samples");
     let mut files: Vec<_> = std::fs::read_dir(&directory)
         .expect("the samples are there")
         .map(|entry| entry.expect("a file").path())

@@ -1,5 +1,5 @@
 # The values of one team. Each edit becomes one request, and its keys go live together once somebody else approves it.
-# Apply this after the folder above: admission refuses it until its ConfigNamespace exists. Whoever applies it is the requester.
+# Whoever applies it is the requester.
 apiVersion: confman.io/v1alpha1
 kind: ConfigSet
 metadata:
