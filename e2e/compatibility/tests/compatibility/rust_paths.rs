@@ -1450,3 +1450,41 @@ resolve! {
     confman_translate::pod_template [Reference Usage config_maps secrets]
     confman_validate [standby_warnings_for_final standby_warnings_for_settings]
 }
+
+// Added by release 0.7.0.
+resolve! {
+    confman_api [deploy names ownership]
+    confman_api::deploy [DEPLOYS_LABEL DeployCheckStatement DeployProgress DeployRequest DeployScope DeployScopes
+        DeployVerdict DeployWithdrawal DeployedFile FileContent STAMP_HEADER]
+    confman_api::internal [SubmitResponse]
+    confman_api::merge [CONFLICT_MIDDLE]
+    confman_api::names [actor_name is_uid object_name request_name]
+    confman_api::ownership [are_two_people]
+    confman_api::projection [StoreHistory]
+    confman_api::rollout [FailedDeploy FailedDeploysBody]
+    confman_core [deploy ownership places]
+    confman_core::deploy [DEPLOYS_LABEL DeployBase DeployProgress DeployRecord DeployScope DeployScopes file_digest
+        refuse_secret withheld_from_config_maps written_together]
+    confman_core::ownership [are_two_people]
+    confman_core::places [Edits Fate Outline Place]
+    confman_core::proposal [DeployedValue PublishDeploy WithdrawDeploy]
+    confman_core::rollout [was_untested]
+    confman_crds [CA_CLUSTER_ANNOTATION DeployState DeployStatus HeldConfigMap PROJECTION_CLUSTER_ANNOTATION
+        PROJECTION_PATH_ANNOTATION REVIEW_OFF Symptoms UntestedChanges UntestedUndo]
+    confman_e2e::story [run_setup_on_release run_tutorial_on_new_cluster]
+    confman_formats [find_respelled_numbers merge]
+    confman_formats::merge [Hunk MergedLines diff_lines merge_lines merge_with_markers try_merge_lines]
+    confman_formats::spring [KeyProperties find_repeated_property]
+    confman_operator::translate [initial_governance users]
+    confman_operator::translate::adoption [DeployPreview LAST_APPLIED_ANNOTATION NEXT_OWNER_ANNOTATION backup_name
+        content_digest deploy_copy_name deploy_status is_deploy_copy last_deployed list_keys preview_deploy
+        restore_annotations]
+    confman_operator::translate::cluster_roles [DEPLOYS_ROLE]
+    confman_operator::translate::users [User list list_by_kind]
+    confman_translate [initial_governance users]
+    confman_translate::adoption [DeployPreview LAST_APPLIED_ANNOTATION NEXT_OWNER_ANNOTATION backup_name content_digest
+        deploy_copy_name deploy_status is_deploy_copy last_deployed list_keys preview_deploy restore_annotations]
+    confman_translate::cluster_roles [DEPLOYS_ROLE]
+    confman_translate::users [User list list_by_kind]
+    confman_validate [Switch standby_warnings_for_deploy]
+}
