@@ -8,7 +8,7 @@ const VERSIONED_FILES: [&str; 10] = [
     "Cargo.lock",
     "charts/confman-crds/Chart.yaml",
     "charts/confman/Chart.yaml",
-    "docs/reference/compatibility.md",
+    "docs/operations/upgrading.md",
     "docs/reference/flags.md",
     "docs/reference/kubectl-confman.md",
     "manifests/install.yaml",
