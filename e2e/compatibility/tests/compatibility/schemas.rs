@@ -9,7 +9,10 @@ use serde_json::{Value, json};
 use crate::REPOSITORY;
 
 /// Keywords that promise nothing to a program. CEL rules cannot be compared as text; the admission tests cover them.
-const IGNORED: [&str; 6] = [
+/// A printer column keeps its name and type, but may get another source (`jsonPath`) or leave `-o wide` (`priority`).
+const IGNORED: [&str; 8] = [
+    "jsonPath",
+    "priority",
     "description",
     "summary",
     "title",
