@@ -176,9 +176,9 @@ e2e: prepare build ## Run only the end-to-end test on real pods
 	@$(STEP) "end-to-end test on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
 
 .PHONY: test-tutorial
-test-tutorial: prepare build ## Run the commands of the README and the tutorial on a new Kubernetes (real pods; as root)
+test-tutorial: prepare build ## Run the commands of the README, the tutorial and the ConfigMap guide on a new Kubernetes (real pods; as root)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
-	@$(STEP) "the tutorial on real pods" cargo test --workspace --locked --test e2e -- tutorial:: --ignored --nocapture
+	@$(STEP) "the tutorial on real pods" cargo test --workspace --locked --test e2e -- tutorial:: --ignored --nocapture --test-threads=1
 
 .PHONY: lifecycle
 # The nodes take over a rollout only once the cluster version is raised, which takes an hour by default.
@@ -201,7 +201,7 @@ deployers: prepare
 	@$(STEP) "Flux's controllers" e2e/scripts/go -C e2e/gitops/flux $(BUILD_CONTROLLER) tool
 
 .PHONY: gitops
-gitops: prepare build deployers ## Test Argo CD, Flux, adoption under each deployer, and approval through Gitea's pull requests (CASES=Adoption selects; as root)
+gitops: prepare build deployers ## Test Argo CD, Flux, the example and adoption under each deployer, and approval through Gitea's pull requests (CASES=Example selects; as root)
 	@$(STEP) "health for Argo CD and Flux" e2e/scripts/go -C e2e/gitops test -gcflags 'all=-N -l -dwarf=false' -count=1 .
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(STEP) "GitOps sync and approval on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" \

@@ -45,7 +45,7 @@ pub use readme::run_quick_start;
 pub use recording::record_resources;
 pub use rollout_cases::RolloutCases;
 pub use rollout_variants::OPERATOR_KILL_STEPS;
-pub use tutorial::run_tutorial_on_new_cluster;
+pub use tutorial::{run_config_map_guide_on_new_cluster, run_tutorial_on_new_cluster};
 
 const SAMPLES: &str = "e2e/src/story/samples/";
 /// Name of the `ConfmanCluster`, and of its client Service.

@@ -76,6 +76,7 @@ metadata: {name: default, namespace: argocd}
 spec:
   sourceRepos: ["*"]
   destinations: [{server: "*", namespace: "*"}]
+  clusterResourceWhitelist: [{group: "*", kind: "*"}]
 `, rand.Text()))
 	t.run(t.command("kubectl", "apply", "--server-side", "--field-manager=confman", "-f", "../../../manifests/gitops/argocd/health.yaml"))
 }

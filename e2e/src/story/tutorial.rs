@@ -1,10 +1,11 @@
-//! Follows the README and the tutorial on a Kubernetes of their own, as an engineer who has only kind's admin login.
+//! Follows the README and the tutorial on one new Kubernetes, and the guide "Protecting a `ConfigMap`" on another, as
+//! an engineer who has only kind's admin login.
 //!
-//! The tutorial repeats the README's commands, which `page` checks, so one run tests both. No command is rewritten: the
-//! images are loaded under the names that the pages use.
+//! No command is rewritten: the images are loaded under the names that the pages use.
 
 mod audit;
 mod page;
+mod plain_kubectl;
 mod review;
 mod setup;
 mod typo;
@@ -27,11 +28,38 @@ const DIAGNOSTICS: &[&str] = &[
     "kubectl -n confman-system logs deployment/confman-operator --all-pods --tail=15",
 ];
 
-const STEPS: &[Step] = &[
+const TUTORIAL_STEPS: &[Step] = &[
+    Step {
+        title: "The engineer has the images and one login, but no plugin",
+        why: "The pages assume nothing else.",
+        run: setup::prepare_tutorial,
+        diagnostics: &[PODS],
+    },
+    Step {
+        title: "The README installs Confman, and a pod reads an approved value",
+        why: "The pod is in another Kubernetes namespace, and uses TLS and its ServiceAccount token.",
+        run: plain_kubectl::follow_readme,
+        diagnostics: DIAGNOSTICS,
+    },
+    Step {
+        title: "The tutorial applies the example, changes a value and rolls it back",
+        why: "The evidence is what the watching pod prints.",
+        run: plain_kubectl::follow_tutorial,
+        diagnostics: DIAGNOSTICS,
+    },
+    Step {
+        title: "The tutorial's audit export is verified independently",
+        why: "That verifier also counts the approvals.",
+        run: plain_kubectl::verify_export,
+        diagnostics: DIAGNOSTICS,
+    },
+];
+
+const GUIDE_STEPS: &[Step] = &[
     Step {
         title: "The engineer has the images, the plugin and one login",
         why: "The pages assume nothing else.",
-        run: setup::prepare,
+        run: setup::prepare_guide,
         diagnostics: &[PODS],
     },
     Step {
@@ -71,8 +99,20 @@ const STEPS: &[Step] = &[
 /// # Errors
 /// At the first step that fails, after printing diagnostics.
 pub fn run_tutorial_on_new_cluster(console: &Console) -> anyhow::Result<()> {
-    let name = format!("confman-tutorial-{}", std::process::id());
+    run_on_new_cluster(console, "tutorial", TUTORIAL_STEPS)
+}
+
+/// Does the same for `docs/guides/protecting-a-configmap.md`, which installs Confman with an owner.
+///
+/// # Errors
+/// As [`run_tutorial_on_new_cluster`].
+pub fn run_config_map_guide_on_new_cluster(console: &Console) -> anyhow::Result<()> {
+    run_on_new_cluster(console, "guide", GUIDE_STEPS)
+}
+
+fn run_on_new_cluster(console: &Console, name: &str, steps: &[Step]) -> anyhow::Result<()> {
+    let name = format!("confman-{name}-{}", std::process::id());
     Kubernetes::with_temporary_cluster(console, &name, Origin::Local, |console, kubernetes| {
-        run_in_new_context(console, kubernetes, STEPS).map(drop)
+        run_in_new_context(console, kubernetes, steps).map(drop)
     })
 }

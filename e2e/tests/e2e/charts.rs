@@ -321,6 +321,8 @@ fn reconfigure_and_reinstall(console: &Console, kubectl: &Kubectl) -> anyhow::Re
     let set = |value: &str| configure(&["--reuse-values", "--set", value]);
     let create = "cluster.create=true,cluster.admins={ada,bob}";
     set(create)?;
+    let notes = helm.run_silently(&["get", "notes", "confman", "--namespace", SYSTEM_NAMESPACE])?;
+    anyhow::ensure!(notes.contains("docs/resources/publish-request.md#reviewing"), "{notes}");
     set("cluster.spec.replicas=5")?;
     let cluster = kubectl.get("confman", "confmancluster", "confman")?;
     let spec = &cluster.context("the chart creates a cluster")?["spec"];

@@ -38,10 +38,11 @@ fn git_changes_reach_reviewers_and_stay_as_applied() -> anyhow::Result<()> {
     // The flags of Argo CD's build in the Makefile, to share its compiled packages.
     let flags = "-gcflags=all=-N -l -dwarf=false";
     // Adoption gets a Kubernetes of its own: it names no ConfmanCluster, and the other tests leave several behind.
+    // The example removes its own.
     let adoption = Suite {
         name: "adoption",
         arguments: &[flags, "./pods"],
-        tests: "Adoption",
+        tests: "Adoption|Example",
     };
     let syncs = Suite {
         name: "gitops",

@@ -34,6 +34,8 @@ fn run_kubeconform(manifests: &[String]) -> anyhow::Result<Vec<Value>> {
 fn manifests_in_yaml(source: &str, yaml: &str) -> Vec<String> {
     yaml.split("\n---\n")
         .filter(|document| document.lines().any(|line| line.starts_with("apiVersion: confman.io/")))
+        // A review is applied to the status, so it is no whole object.
+        .filter(|document| document.contains("\nspec:") || !document.contains("reviewedDigest"))
         .map(|document| format!("# {source}\n{document}\n"))
         .collect()
 }

@@ -1,4 +1,4 @@
-//! Checks the tutorial's audit log with the independent verifier, the plugin and the node.
+//! Checks the guide's audit log with the independent verifier, the plugin and the node.
 
 use std::process::Command;
 

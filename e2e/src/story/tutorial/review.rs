@@ -1,4 +1,4 @@
-//! Runs the rest of the tutorial, and checks who can publish once review is on.
+//! Runs the rest of the guide, and checks who can publish once review is on.
 
 use anyhow::Context as _;
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ pub(super) fn enable(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     page::run_section(demo, page::ENABLE_REVIEW)?;
     page::run_section(demo, page::APPROVE)?;
     add_other_logins(demo)?;
-    Ok("the commands of the README and the tutorial work".to_owned())
+    Ok("the commands of the guide work".to_owned())
 }
 
 /// The owner's context stays the current one, and all default to the application's namespace.

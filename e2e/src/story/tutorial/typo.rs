@@ -1,4 +1,4 @@
-//! Runs the tutorial up to the undo, and learns from the pods, rather than from Confman, how far the typo got.
+//! Runs the guide up to the undo, and learns from the pods, rather than from Confman, how far the typo got.
 
 use std::collections::BTreeSet;
 
