@@ -1,9 +1,12 @@
 // Prints a namespace's effective view as JSON, and again after each change.
 //
 // Usage: go run watch.go http://demo.config.svc:8080 /teams/payments /var/run/confman/token
+// For https, set SSL_CERT_FILE to the file with the cluster's CA.
 package main
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -24,6 +27,18 @@ type page struct {
 		Value json.RawMessage
 	}
 	Pagination struct{ NextCursor string }
+}
+
+// reloadCA makes the client trust what SSL_CERT_FILE holds now. By itself, Go reads that file only once.
+func reloadCA() {
+	roots, systemErr := x509.SystemCertPool()
+	ca, fileErr := os.ReadFile(os.Getenv("SSL_CERT_FILE"))
+	if systemErr == nil && fileErr == nil && roots.AppendCertsFromPEM(ca) {
+		transport := http.DefaultTransport.(*http.Transport).Clone()
+		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
+		client.CloseIdleConnections()
+		client.Transport = transport
+	}
 }
 
 // get returns one page and its log index. The page is nil if nothing has changed.
@@ -69,6 +84,7 @@ func watch(address, tokenFile string, apply func(map[string]json.RawMessage)) {
 		if err != nil {
 			log.Print("retrying: ", err)
 			time.Sleep(time.Duration(500+rand.Intn(1000)) * time.Millisecond)
+			reloadCA()
 			continue
 		}
 		wait = "&wait=30s&index=" + index

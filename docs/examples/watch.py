@@ -1,10 +1,12 @@
 """Prints a namespace's effective view as JSON, and again after each change.
 
 Usage: python3 watch.py http://demo.config.svc:8080 /teams/payments /var/run/confman/token
+For https, set SSL_CERT_FILE to the file with the cluster's CA.
 """
 
 import json
 import random
+import ssl
 import sys
 import time
 from collections.abc import Iterator
@@ -23,10 +25,11 @@ def read(url: str, token_file: Path, index: str) -> tuple[Optional[Config], str]
     config: Config = {}
     query = {"wait": "30s", "index": index} if index else {}
     while True:
-        # The kubelet rotates the token, so read it for every request.
+        # The kubelet updates the token and the CA, so read both for every request.
         headers = {"Authorization": f"Bearer {token_file.read_text().strip()}"}
+        request = Request(f"{url}?limit=1000&{urlencode(query)}", headers=headers)
         try:
-            with urlopen(Request(f"{url}?limit=1000&{urlencode(query)}", headers=headers), timeout=45) as response:
+            with urlopen(request, timeout=45, context=ssl.create_default_context()) as response:
                 page = json.load(response)
         except HTTPError as error:
             if error.code == 304:
