@@ -3,6 +3,7 @@
 package pods
 
 import (
+	"maps"
 	"net/http"
 	"os"
 	"regexp"
@@ -17,6 +18,7 @@ const recoveryPage = "../../../docs/operations/backup-and-recovery.md"
 
 var (
 	backupLocation = fields{"url": "file:///backups", "claimName": "backups"}
+	runbookCommand = regexp.MustCompile(`(?m)^(kubectl|curl) [^#\n]*`)
 	generatedKey   = regexp.MustCompile(`(?m)^key:\s*(\S+)`)
 	generatedHash  = regexp.MustCompile(`(?m)^file:\s*(\S+)`)
 )
@@ -89,16 +91,27 @@ func (s store) backUp() {
 	s.await("the cluster is ready", s.object(), live.Ready)
 }
 
+func (s store) createTrial(restoring fields) {
+	spec := maps.Clone(restoring)
+	spec["replicas"] = 1
+	delete(spec, "backup")
+	s.create("trial", spec)
+}
+
+func (s store) destroy() {
+	s.step("The cluster is deleted with its volumes.")
+	s.kubectl(s.runbook("delete confmancluster demo")...)
+	s.kubectl(s.runbook("instance=demo")...)
+}
+
 func (s store) recreate(spec fields) {
-	s.step("The cluster is deleted with its volumes, and created again under its name.")
-	s.kubectl("delete", "confmancluster", "demo")
-	s.kubectl(s.runbook("delete pvc")...)
-	s.kubectl(s.runbook("delete secret")...)
+	s.destroy()
+	s.step("It is created again under its name.")
 	s.create("demo", spec)
 }
 
 func (s store) renewDelegations() {
-	s.kubectl("annotate", "confmancluster", "demo", "confman.io/governance-stamp=again", "--overwrite")
+	s.kubectl(s.runbook("confmancluster demo confman.io/governance-stamp")...)
 	s.await("the delegation awaits approval", s.object(), func(object live.Object) error {
 		return ensure(object.At("status", "governance") != nil, "nothing is pending")
 	})
@@ -108,15 +121,21 @@ func (s store) renewDelegations() {
 // runbook returns the arguments of the manual's first kubectl command that contains `part`, for this cluster.
 func (s store) runbook(part string) []string {
 	s.Helper()
+	return strings.Fields(s.runbookLine(part))[1:]
+}
+
+// runbookLine returns the manual's first command line that contains `part`, for this cluster.
+func (s store) runbookLine(part string) string {
+	s.Helper()
 	page, err := os.ReadFile(recoveryPage)
 	s.check(err)
-	for line := range strings.Lines(string(page)) {
-		if command, _, _ := strings.Cut(line, "#"); strings.HasPrefix(command, "kubectl ") && strings.Contains(command, part) {
-			return strings.Fields(strings.Replace(command, "-n config ", "-n "+s.name+" ", 1))[1:]
+	for _, command := range runbookCommand.FindAllString(strings.ReplaceAll(string(page), "\\\n", ""), -1) {
+		if strings.Contains(command, part) {
+			return strings.Replace(command, "-n config ", "-n "+s.name+" ", 1)
 		}
 	}
 	s.Fatalf("No command in %s contains %q", recoveryPage, part)
-	return nil
+	return ""
 }
 
 func (s store) runAlone(arguments []string) {

@@ -47,12 +47,10 @@ func TestDisasterRestore(t *testing.T) {
 
 func inspectBackup(a *tenant) {
 	a.step("A cluster under another name shows the backup's values.")
-	spec := a.store.restoringSpec()
-	delete(spec, "backup")
-	a.store.create("trial", spec)
-	defer a.store.kubectl("delete", "confmancluster", "trial")
+	a.store.createTrial(a.store.restoringSpec())
+	defer a.store.kubectl(a.runbook("delete confmancluster trial")...)
 	// The cluster is ready before the kubelet has probed its pod, and the plugin reaches only ready ones.
-	a.store.kubectl("wait", "--for=condition=Ready", "pod/trial-0", "--timeout=2m")
+	a.store.kubectl(a.runbook("pod/trial-0 --timeout")...)
 	a.check(contains(a.kubectl(a.runbook("--confman trial")...), "file-1"))
 }
 

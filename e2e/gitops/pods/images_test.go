@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 
@@ -31,10 +32,10 @@ func (c cluster) loadImage(t *testing.T, name string, others ...string) {
 	c.loadPrograms(t, name, append(others, tool(t, name), "/bin/sh")...)
 }
 
-// build compiles the Go program in the folder `name`, and returns its path.
+// build compiles the Go program in the folder or file `name`, and returns its path.
 func build(t *testing.T, name string) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), name)
+	program := filepath.Join(t.TempDir(), strings.TrimSuffix(filepath.Base(name), ".go"))
 	live.Output(t, exec.Command("../../scripts/go", "build", "-ldflags=-s -w", "-o", program, "./"+name))
 	return program
 }

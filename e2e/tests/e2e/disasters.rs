@@ -1,4 +1,4 @@
-//! Runs the recovery runbooks while nginx serves. The cases are in `e2e/gitops/pods`.
+//! Runs the recovery runbooks while nginx serves and pods read over HTTP. The cases are in `e2e/gitops/pods`.
 
 use crate::go_tests::{Suite, run_on_new_clusters};
 
