@@ -96,6 +96,10 @@ pub enum Feature {
     /// A request needs no approval under `minApprovers: 0`, and a new cluster can have an owner. A new namespace's
     /// looser workflow waits in a governance request, and the ARN of a trusted AWS session counts as a person.
     UnreviewedRequests,
+    /// `rollback: instant` also applies to a publish request.
+    InstantRollbackRequests,
+    /// A namespace can be created above existing ones, and what it would loosen for them waits in a governance request.
+    LateParents,
 }
 
 impl Feature {
@@ -137,6 +141,7 @@ impl Feature {
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
             Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts | Self::UnreviewedRequests => 7,
+            Self::InstantRollbackRequests | Self::LateParents => 8,
         }
     }
 

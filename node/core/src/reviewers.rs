@@ -18,6 +18,7 @@ use crate::publish_request::{
 use crate::review_rules::ApproverRule;
 
 mod counting;
+pub(crate) mod instant_rollback;
 pub(crate) mod machines;
 mod own_approval;
 pub(crate) mod unreviewed;

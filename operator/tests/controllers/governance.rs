@@ -88,6 +88,21 @@ async fn namespaces_applied_together_are_declared_top_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn parent_after_its_child_waits_for_a_second_admin() {
+    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+    world
+        .declare_payments(json!({"roles": {"editor": ["user:ada"], "publisher": ["user:bob"]}}))
+        .await;
+    world.publish("first", "v1").await;
+    world.create_namespace("teams", "/teams", "platform").await;
+    world.wait_namespace("teams", "GovernancePending").await;
+    assert_eq!(world.read("api-version").await, None);
+    set_governance_reviews(&world, "teams", &[("deputy", Decision::Approve)]).await;
+    world.wait_namespace("teams", "Ready").await;
+    assert!(world.read("api-version").await.is_some(), "the parent's viewer reads");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn retracted_approval_does_not_complete_loosening() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     let roles = |viewers: &[&str]| json!({"roles": {"admin": ["serviceaccount:git/sync"], "viewer": viewers}});

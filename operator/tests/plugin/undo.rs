@@ -29,6 +29,32 @@ fn submit(terminal: &Terminal, arguments: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn publisher_rolls_back_alone_under_instant_rollback() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let confirm = |command: &str| terminal.capture_confirmed(&format!("kubectl confman {command}"));
+    for value in [100, 200] {
+        let name = submit(&terminal, &format!("payments/limit {value}"));
+        assert_shows(&confirm(&format!("approve {name} --context bob")), 0, &["published"]);
+    }
+    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
+    let instant = json!({"spec": {"workflow": {"rollback": "instant"}}});
+    namespaces.merge("payments", &instant).await.expect("platform governs");
+    namespaces.wait_condition("payments", "GovernancePending", "True").await;
+    assert_shows(&confirm("approve namespace/payments --context bob"), 0, &[]);
+    namespaces.wait_condition("payments", "Ready", "True").await;
+
+    let rollback = "kubectl confman rollback payments/limit --to-version 1";
+    assert_shows(&terminal.capture(rollback), 0, &["0 of 1 approvals"]);
+    assert_shows(
+        &terminal.capture(&format!("{rollback} --context bob")),
+        0,
+        &["version 3"],
+    );
+    assert_shows(&terminal.capture("kubectl confman get payments/limit"), 0, &["100"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn one_user_undoes_change_within_undo_window() {
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();

@@ -2,10 +2,8 @@
 //! which paths a rejection may reveal. These rules apply from cluster version 3 on.
 
 use crate::access::Action;
-use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
-use crate::effect::{self, Edit, Effect, KeyEffect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants, is_protected};
-use crate::entry::Version;
+use crate::effect::{self, Edit, Effect, KeyEffect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants};
 use crate::namespace::{Channel, approver_rules, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
@@ -100,28 +98,6 @@ pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) ->
         "the key is final and would override a value of {}, which admins must approve",
         path_or_placeholder(view, caller)
     ))
-}
-
-/// Returns whether an instant rollback to `version` must be reviewed after all.
-///
-/// A rollback may restore only values that every protected namespace it changes has approved. So it needs review if it
-/// reveals an inherited value, if `version` had too few approvals, if an approver rule applies, or if a final key
-/// would override a descendant's value.
-pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster: &ClusterRecord) -> bool {
-    let reveals_inherited_value =
-        |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
-    let own = effect.own_view();
-    let needs_review = |view: &ViewEffect| {
-        let required = usize::from(view.required_approvals());
-        required > 0
-            && (!view.workflow().allows_instant_rollback()
-                || version.approvers.len() < required
-                || reveals_inherited_value(view))
-    };
-    !effect.overridden_descendants().is_empty()
-        || (own.required_approvals() > 0 && is_protected(own.lineage(), cluster) && reveals_inherited_value(own))
-        || effect.protected_views(cluster).any(needs_review)
-        || effect.all_rules(cluster).next().is_some()
 }
 
 /// Rejects a direct write whose `effect` needs approval.

@@ -14,7 +14,7 @@ use crate::namespace::{ConfigNamespace, SettingsField};
 use crate::obstacles::authorized_subjects;
 use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequestState, RequiredRule, Subject};
 use crate::reviewers::unreviewed::needs_no_review;
-use crate::reviewers::{could_lift_freeze, is_submitted_by_machine};
+use crate::reviewers::{could_lift_freeze, instant_rollback, is_submitted_by_machine};
 use crate::state::StateView;
 
 impl PublishRequest {
@@ -134,7 +134,15 @@ impl PublishRequest {
     /// Raises the request's required approvals to what the namespaces changed by `effect` need, and records the
     /// affected descendants. The number never drops while a request is open.
     pub fn raise_requirements(&mut self, effect: &Effect, cluster: &ClusterRecord) {
-        let required = self.required_approvals_for(effect, cluster);
+        // An instant rollback whose effect has come to need a review continues as an ordinary request.
+        self.requirements
+            .restored_approvals
+            .take_if(|approvals| instant_rollback::effect_needs_review(effect, *approvals, cluster));
+        let required = if self.is_instant_rollback() {
+            0
+        } else {
+            self.required_approvals_for(effect, cluster)
+        };
         if required > self.required_approvals && self.spec().is_none() {
             self.inheritance.get_or_insert_default().counts_publishers = true;
         }

@@ -21,6 +21,9 @@ pub struct Requirements {
     /// True if the rules were matched against every spelling of the keys.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub any_spelling: bool,
+    /// Set if the request was submitted as an instant rollback: the approvals that the restored version had.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restored_approvals: Option<usize>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,7 +1,9 @@
-//! Decides which requests need no approval: those under `minApprovers: 0`, and governance changes while review is off.
+//! Decides which requests need no approval: those under `minApprovers: 0`, instant rollbacks, and governance changes
+//! while review is off.
 
 use std::sync::Arc;
 
+use super::instant_rollback;
 use crate::access::Action;
 use crate::identity::Identity;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
@@ -13,6 +15,11 @@ impl PublishRequest {
     /// they can reject it.
     pub fn is_unreviewed(&self) -> bool {
         self.required_approvals == 0 && !self.is_admin_recovery()
+    }
+
+    /// Returns whether this request was submitted as an instant rollback, and has not returned to review since.
+    pub(crate) fn is_instant_rollback(&self) -> bool {
+        self.is_unreviewed() && self.requirements.restored_approvals.is_some()
     }
 
     /// Leaves it to the leader to publish this request like any whose hold has ended, so that no check has a second path.
@@ -32,6 +39,10 @@ pub(crate) fn needs_no_review(request: &PublishRequest, lineage: &[Arc<ConfigNam
     };
     let may_act_alone = match request.subject {
         Subject::Governance(_) => governs_alone(),
+        Subject::Key(_) if request.is_instant_rollback() => {
+            request.keys().all(|key| instant_rollback::is_enabled_for(key, lineage))
+                && may_requester(request, Action::Rollback, lineage, identity)
+        }
         Subject::Key(_) => {
             effective_workflow(iter_lineage(lineage)).min_approvers == 0
                 && may_requester(request, Action::Publish, lineage, identity)

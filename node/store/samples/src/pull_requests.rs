@@ -102,6 +102,7 @@ pub fn request() -> PublishRequest {
             }],
             min_native_approvals: 1,
             any_spelling: false,
+            restored_approvals: None,
         },
         pull_request_check: Some(Box::new(PullRequestCheck::Verified(evidence))),
         ..super::request("request-5", RequestState::Published, 20)

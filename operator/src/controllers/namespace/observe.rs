@@ -60,8 +60,8 @@ pub(super) async fn observe(
 }
 
 /// If `object` is a new namespace and the `ConfigNamespace` of an ancestor is not declared yet, returns a message that
-/// says so. A tree must be declared top down: an ancestor added later would loosen its descendants' governance, and be
-/// rejected. The cache suffices, because it has every object that was created before `object`.
+/// says so. A tree is best declared top down: the roles of an ancestor that is added later need a second
+/// admin. The cache suffices, because it has every object that was created before `object`.
 fn pending_ancestor_message(object: &ConfigNamespace, declared: &[Declared], context: &Context) -> Option<String> {
     let path = translate::namespace_path(&object.spec).ok()?;
     if declared.iter().any(|declared| declared.path == path) {

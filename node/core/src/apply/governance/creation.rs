@@ -26,7 +26,8 @@ use super::{final_folders, initial_roles};
 
 /// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin, accepted deploys and
 /// `workflow.pullRequests` go into a governance request. So does every loosening at a path that was in use before,
-/// since its readers and its history remain, and every loosening beside a workflow that is looser than inherited.
+/// since its readers and its history remain, above existing namespaces, or beside a workflow that is looser than
+/// inherited.
 pub(crate) fn create_namespace<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
@@ -52,13 +53,16 @@ pub(crate) fn create_namespace<V: StateView>(
         .view
         .namespaces_below(desired.path)
         .map_err(ApplyError::Storage)?;
-    check_descendants(context, desired, actor, parent, &descendants)?;
+    let is_late_parent = !descendants.is_empty() && context.has(Feature::LateParents);
+    if !is_late_parent {
+        legacy_check_descendants(context, desired, actor, parent, &descendants)?;
+    }
     let last_use = context
         .view
         .content_revision(desired.path)
         .map_err(ApplyError::Storage)?;
     let is_recreated = last_use > 0 && context.has(Feature::ComposableSettings);
-    if !is_recreated {
+    if !is_recreated && !is_late_parent {
         check_existing_history(context, desired, ancestors, &descendants)?;
     }
     let mut namespace = ConfigNamespace {
@@ -84,14 +88,13 @@ pub(crate) fn create_namespace<V: StateView>(
         && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
     let is_looser = shortens_all_copies(governance, ancestors) || workflow_loosening.is_some();
-    let reason = if is_recreated || cuts_off_readers || is_looser {
-        let cause = if is_recreated {
-            "existed before"
-        } else if cuts_off_readers {
-            "may be read as a Spring profile"
-        } else {
-            "is new"
-        };
+    let causes = [
+        (is_recreated, "existed before"),
+        (is_late_parent, "is new above existing namespaces"),
+        (cuts_off_readers, "may be read as a Spring profile"),
+        (is_looser, "is new"),
+    ];
+    let reason = if let Some((_, cause)) = causes.into_iter().find(|(applies, _)| *applies) {
         withhold_loosenings(context, desired, &mut namespace, ancestors)?.then(|| format!("{} {cause}", desired.path))
     } else {
         let partial = initial_roles::split_initial_roles(context, &lineage_of(&namespace))?;
@@ -211,7 +214,7 @@ fn check_existing_history<V: StateView>(
 
 /// Checks a namespace that is created above existing ones, which it will then govern. The caller must be an admin of
 /// each of them, and the new namespace must neither turn off `inherit` nor grant roles.
-fn check_descendants<V: StateView>(
+fn legacy_check_descendants<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
     actor: &Actor,

@@ -23,8 +23,8 @@ use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::effect::{Edit, Effect};
 use crate::entry::{Version, VersionHead};
-use crate::ids::{ConfigKey, NamespacePath, RequestId};
-use crate::namespace::{effective_workflow, iter_lineage};
+use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use crate::namespace::{effective_workflow, is_authorized, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::Terms;
@@ -32,7 +32,7 @@ use crate::publish_request::{
     KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Requirements, StepKind,
     Subject, spec_digest,
 };
-use crate::reviewers::{is_by_person, required_approval_count};
+use crate::reviewers::{instant_rollback, is_by_person, required_approval_count};
 use crate::state::{Change, StateView};
 use crate::unsettled::{Changed, History};
 use crate::value::ConfigValue;
@@ -54,6 +54,8 @@ pub(crate) struct Submission<'a> {
     pub(crate) lineage: &'a Lineage,
     pub(crate) spec: &'a RequestSpec,
     pub(crate) caller: &'a Caller,
+    /// When the caller asked. An object can reach the nodes much later, since the operator retries a refused one.
+    pub(crate) requested_at: Timestamp,
     pub(crate) resubmits: Option<RequestId>,
     pub(crate) verdict: Option<&'a Verdict>,
 }
@@ -116,6 +118,7 @@ pub(crate) fn open_request<V: StateView>(
         InitialState::Pending => validate_changes(context, &submission, &keys)?,
         InitialState::AlreadyPublished | InitialState::AlreadyApplied(_) => None,
     };
+    let restored = find_instant_rollback(context, &submission, effect.as_ref())?;
     let Submission { caller, lineage, .. } = submission;
     let mut request = build_request(context, submission, keys, contributors, &initial_state)?;
     let earlier = revision::link(context, caller, &mut request)?;
@@ -131,12 +134,52 @@ pub(crate) fn open_request<V: StateView>(
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
-    if request.may_skip_review(lineage, effect.as_ref(), context.cluster()?)
-        && !displaces_activation(context, &request, lineage)?
-    {
+    let may_skip_review = restored.is_some() || request.may_skip_review(lineage, effect.as_ref(), context.cluster()?);
+    if may_skip_review && !displaces_activation(context, &request, lineage)? {
+        if let Some(version) = restored {
+            request.requirements.restored_approvals = Some(version.approvers.len());
+            // The requester is a publisher, and has asked for it now.
+            request.waits_for_publisher = false;
+        }
         request.skip_review();
     }
     store_request(context, caller, lineage, request, earlier)
+}
+
+/// Returns the version to restore if `submission` asks for no more than the rollback route would do at once: one key,
+/// without publishing options. Only a pending request has an `effect`.
+fn find_instant_rollback<V: StateView>(
+    context: &Context<'_, V>,
+    submission: &Submission<'_>,
+    effect: Option<&Effect>,
+) -> ApplyResult<Option<Version>, V> {
+    let Submission {
+        namespace,
+        lineage,
+        spec,
+        caller,
+        ..
+    } = *submission;
+    let is_eligible = context.has(Feature::InstantRollbackRequests)
+        && effect.is_some()
+        && spec.operation == Operation::Rollback
+        && spec.more.is_empty()
+        && spec.terms.is_empty()
+        && is_authorized(iter_lineage(lineage), &caller.actor, Action::Rollback);
+    let Some(number) = spec.to_version.filter(|_| is_eligible) else {
+        return Ok(None);
+    };
+    // One person may not take back a change that was published after they asked.
+    let last_number = context.last_version(namespace, &spec.key)?;
+    let last = context
+        .view
+        .version(namespace, &spec.key, last_number)
+        .map_err(ApplyError::Storage)?;
+    if last.is_some_and(|last| last.published_at > submission.requested_at) {
+        return Ok(None);
+    }
+    let version = load_retained_version(context, namespace, &spec.key, number)?;
+    Ok(instant_rollback::is_instant(&version, lineage, effect, context.cluster()?).then_some(version))
 }
 
 /// Returns whether `request` needs a review because of an active standby change. One for later does not, since the
@@ -472,6 +515,7 @@ fn build_request<V: StateView>(
         lineage,
         spec,
         caller,
+        requested_at: _,
         resubmits,
         verdict,
     } = submission;
@@ -490,7 +534,8 @@ fn build_request<V: StateView>(
             .extend(granting_groups(&caller.actor, Action::Govern, lineage));
     }
     let workflow = effective_workflow(iter_lineage(lineage));
-    if workflow.min_approvers == 0 {
+    let may_be_instant = spec.operation == Operation::Rollback && context.has(Feature::InstantRollbackRequests);
+    if workflow.min_approvers == 0 || may_be_instant {
         // The requester must still be a publisher when the request is published.
         first
             .groups

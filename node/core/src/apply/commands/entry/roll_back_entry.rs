@@ -9,15 +9,15 @@ use crate::apply::caller::{can_channel_manage, check_channel};
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, check_length, new_request_id,
 };
-use crate::apply::inheritance::{effect_of_edit, rollback_needs_review};
+use crate::apply::inheritance::effect_of_edit;
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
 use crate::apply::workflow::opening::{Submission, load_rollback_target, open_request};
 use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final};
 use crate::audit::AuditAction;
 use crate::effect::Edit;
-use crate::namespace::{approver_rules, effective_workflow, iter_lineage};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec, Terms};
+use crate::reviewers::instant_rollback;
 use crate::state::StateView;
 use crate::webhook::WebhookEvent;
 
@@ -29,24 +29,16 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Rollback, &lineage, &command.namespace)?;
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
-    let mut is_instant = effective_workflow(iter_lineage(&lineage)).allows_instant_rollback()
-        && !approver_rules(&lineage).any(|(_, rule)| rule.matches(&command.key));
+    let mut is_instant = instant_rollback::is_enabled_for(&command.key, &lineage);
     let mut effect = None;
     // A version that is no longer retained is rejected below.
     let version = context
         .view
         .version(&command.namespace, &command.key, command.to_version);
     if let Some(version) = version.map_err(ApplyError::Storage)?.filter(|_| is_instant) {
-        let (edit, cluster) = (
-            Edit::single_value(&command.key, version.value.as_ref()),
-            context.cluster()?,
-        );
+        let edit = Edit::single_value(&command.key, version.value.as_ref());
         effect = effect_of_edit(context, &lineage, &edit, command.verdict.as_ref())?;
-        // Nobody has approved a temporary value for good.
-        is_instant = version.expiry.is_none()
-            && !effect
-                .as_ref()
-                .is_some_and(|it| rollback_needs_review(it, &version, cluster));
+        is_instant = instant_rollback::is_instant(&version, &lineage, effect.as_ref(), context.cluster()?);
     }
     check_channel(&lineage, &caller, is_instant || can_channel_manage(&lineage, &caller))?;
     if !is_instant {
@@ -57,6 +49,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
             lineage: &lineage,
             spec: &rollback_spec(command),
             caller: &caller,
+            requested_at: context.time,
             resubmits: None,
             verdict: command.verdict.as_ref(),
         };

@@ -50,6 +50,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
         lineage: &lineage,
         spec: &spec,
         caller: &caller,
+        requested_at: context.time,
         resubmits: command.resubmits.clone(),
         verdict: command.verdict.as_ref(),
     };

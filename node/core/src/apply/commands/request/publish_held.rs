@@ -93,7 +93,9 @@ fn publish_if_due<V: StateView>(
         journal.put_all((request != before).then(|| Change::PutRequest(Box::new(request.clone()))));
         return Ok(journal.finish(Outcome::Request(Box::new(request))));
     }
-    let is_manual = request.spec().is_some() && effective_workflow(iter_lineage(lineage)).waits_for_publisher();
+    let is_manual = request.spec().is_some()
+        && !request.is_instant_rollback()
+        && effective_workflow(iter_lineage(lineage)).waits_for_publisher();
     let mode_change = is_manual.then_some("workflow.publish has become manual");
     if let Some(cause) = mode_change.or(command.refusal.as_deref()) {
         return supersede_held(context, request, lineage, cause);

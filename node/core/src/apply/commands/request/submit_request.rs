@@ -60,6 +60,7 @@ pub(crate) fn apply_as<V: StateView>(
         lineage: &lineage,
         spec: &command.spec,
         caller,
+        requested_at: statement.time,
         resubmits: last_edit.flatten(),
         verdict: command.verdict.as_ref(),
     };
