@@ -68,7 +68,7 @@ fn released_exports_verify_only_if_whole() {
         assert_both(resaved(&export), VERIFIED);
         let lines: Vec<&str> = export.lines().collect();
         // In the export of 0.5.0, the first lines include an erased event and its attestation.
-        for kept in (0..20).chain(lines.len() - 2..lines.len()) {
+        for kept in (0..lines.len().min(20)).chain(lines.len() - 2..lines.len()) {
             assert_both(lines[..kept].join("\n"), INCOMPLETE);
         }
     }
@@ -145,6 +145,8 @@ fn filtered(export: &str, is_shown: impl Fn(usize, &Value) -> bool) -> String {
         let mut line: Value = serde_json::from_str(text).expect("JSON");
         if let Some(begin) = line.get_mut("begin") {
             begin["filtered"] = json!(true);
+            // A node makes this claim only without a filter.
+            begin.as_object_mut().expect("an object").remove("allVersions");
         } else if let Some(end) = line.get_mut("end") {
             end["hidden"] = json!(hidden);
         } else if line.get("hidden").is_some() {

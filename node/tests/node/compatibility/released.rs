@@ -1,9 +1,11 @@
 //! Compatibility tests: this build must open the volumes, backup and audit export recorded from each release, and
 //! return the same responses.
 
+mod owned;
 mod record;
 mod version_five;
 mod version_four;
+mod version_seven;
 mod version_six;
 mod version_three;
 mod version_two;
@@ -134,7 +136,12 @@ impl Recording {
     async fn assert_responses(&self, cluster: &Cluster, applies: impl Fn(&str) -> bool) {
         // Waits until the log has been replayed.
         cluster.api(0).get("/config?consistency=linearizable").await;
-        let responses = self.responses();
+        let mut responses = self.responses();
+        if self.release.cluster_version == 7 && status(cluster, 0).await.cluster_version > 7 {
+            responses
+                .values_mut()
+                .for_each(version_seven::forget_approvals_of_reverts);
+        }
         assert!(responses.len() > 50, "{} responses", responses.len());
         for (path, recorded) in responses.iter().filter(|(path, _)| applies(path)) {
             let response = cluster.api(0).get(path).await;
@@ -202,6 +209,9 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     }
     if recording.release.cluster_version >= 6 {
         Box::pin(version_six::finish(recording, cluster)).await;
+    }
+    if recording.release.cluster_version >= 7 {
+        Box::pin(version_seven::finish(recording, cluster)).await;
     }
     assert_audit_chain_valid(cluster).await;
 
@@ -348,6 +358,9 @@ fn released_audit_export_verifies() {
         let mut exports = vec![recording.path("audit.jsonl")];
         if recording.release.cluster_version >= 4 {
             exports.push(recording.path(version_four::ERASED_EXPORT_FILE));
+        }
+        if recording.release.cluster_version >= 7 {
+            exports.extend([version_seven::FULL_EXPORT_FILE, owned::EXPORT_FILE].map(|name| recording.path(name)));
         }
         for export in &exports {
             run(Command::new(NODE_BINARY).args(["audit", "verify"]).arg(export));

@@ -129,6 +129,10 @@ impl Stamper {
             amends: None,
             reverts: None,
         };
+        self.submit_spec(id, username, spec)
+    }
+
+    pub(crate) fn submit_spec(&self, id: &str, username: &str, spec: RequestSpec) -> SubmitRequest {
         let requester = self.sign(RequesterStatement {
             cluster_id: self.cluster_id.clone(),
             kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),

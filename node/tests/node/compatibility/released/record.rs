@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use confman_core::access::Role;
+use confman_core::namespace::RollbackMode;
 use confman_core::principal::Principal;
 use confman_core::publish_request::Decision;
 use confman_launcher::wait::eventually;
@@ -14,8 +15,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
-    CLUSTER_ID, idempotent_write, post_as, released_node, run, version_five, version_four, version_six, version_three,
-    version_two,
+    CLUSTER_ID, idempotent_write, owned, post_as, released_node, run, version_five, version_four, version_seven,
+    version_six, version_three, version_two,
 };
 use crate::approval::workflow::{APPS, expect_request, publish};
 use crate::harness::bodies::request_path;
@@ -197,13 +198,13 @@ async fn read_everything(cluster: &Cluster, mut paths: Vec<String>) -> BTreeMap<
     responses
 }
 
-async fn export_audit(cluster: &Cluster, path: &str) -> String {
+pub(super) async fn export_audit(cluster: &Cluster, path: &str) -> String {
     let export = cluster.api(0).get(path).header("accept", "application/x-ndjson").await;
     export.assert_status(200);
     export.text
 }
 
-fn copy(from: &Path, to: &Path) {
+pub(super) fn copy(from: &Path, to: &Path) {
     run(Command::new("cp").arg("-R").args([from, to]));
 }
 
@@ -227,6 +228,7 @@ async fn record_released_data() {
     body.root_admins.push(Principal::api_key("reader"));
     body.root_admins.extend(DevUsers::principals());
     body.identity = people.identity();
+    body.workflow.rollback = (release.cluster_version >= 7).then_some(RollbackMode::Instant);
     let forge = if release.cluster_version >= 3 {
         Some(version_three::start_forge(secrets.path(), &mut body.identity).await)
     } else {
@@ -262,6 +264,10 @@ async fn record_released_data() {
     if release.cluster_version >= 6 {
         let temporary = Box::pin(version_six::record(&cluster, &people)).await;
         write(version_six::TEMPORARY_FILE, &temporary.to_string());
+    }
+    if release.cluster_version >= 7 {
+        Box::pin(version_seven::record(&cluster, &people, out)).await;
+        Box::pin(owned::record(&node, &people, out)).await;
     }
     if release.cluster_version >= 4 {
         let delivery = Box::pin(version_four::record(&cluster, &people)).await;

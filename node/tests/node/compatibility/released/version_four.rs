@@ -88,13 +88,13 @@ async fn create_with_old_values(cluster: &Cluster, team: &Team, namespace: &str,
     }
 }
 
-async fn publish(team: &Team, namespace: &str, key: &str, value: &str) -> Value {
+pub(super) async fn publish(team: &Team, namespace: &str, key: &str, value: &str) -> Value {
     team.submit_and_approve(json!({"namespace": namespace, "key": key, "value": value}))
         .await
 }
 
 /// Makes `key:reader` the canary. `key:stranger` stands for the other applications.
-async fn enable_rollout(team: &Team, namespace: &str) {
+pub(super) async fn enable_rollout(team: &Team, namespace: &str) {
     let path = format!("/namespaces{namespace}");
     let mut settings = team.ada.get(&path).await.json()["settings"].take();
     let stage = json!({"name": "canary", "readers": ["key:reader"], "soak": "1h"});
@@ -111,7 +111,7 @@ async fn start_rollout(cluster: &Cluster, team: &Team, namespace: &str, key: &st
     move_as_operator(cluster, namespace, RolloutStep::Start).await;
 }
 
-async fn move_as_operator(cluster: &Cluster, namespace: &str, step: RolloutStep) {
+pub(super) async fn move_as_operator(cluster: &Cluster, namespace: &str, step: RolloutStep) {
     let operator = cluster.operator_client(0);
     let namespace = NamespacePath::parse(namespace).expect("a path");
     let state = operator.get_rollout(&namespace).await.expect("it is read");
