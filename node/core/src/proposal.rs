@@ -32,7 +32,9 @@ pub use deploy::{DeployedValue, PublishDeploy, WithdrawDeploy};
 pub use entry::{
     DeleteDraft, DeleteEntry, MarkRotationDue, Precondition, PutDraft, PutEntry, RollBackEntry, UpdateEntryMetadata,
 };
-pub use maintenance::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverAdmins, RecoverCluster};
+pub use maintenance::{
+    Checkpoint, CompareReplicas, DeclaredAccess, DeclaredRoles, RaiseClusterVersion, RecoverAdmins, RecoverCluster,
+};
 pub use request::{
     ActivateStandby, AddComment, AuthenticatedReview, DismissApproval, FailedRollout, OpenRequest, PublishHeld,
     ReportPullRequestCheck, Review, ReviewRequest, SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause,

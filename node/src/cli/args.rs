@@ -305,6 +305,10 @@ pub struct NewClusterArgs {
     /// are two people, they become the root admins and review turns on. Otherwise they are ignored.
     #[arg(long = "root-admin", env = "CONFMAN_ROOT_ADMINS", value_name = "SUBJECT", value_delimiter = '\n', value_parser = Principal::parse)]
     pub root_admins: Vec<Principal>,
+    /// File in which the operator lists the roles that the manifests grant. The old data loses all others at those
+    /// paths. If the file does not exist, no role is revoked.
+    #[arg(long, env = "CONFMAN_DECLARED_ACCESS", value_name = "FILE")]
+    pub declared_access: Option<PathBuf>,
     /// Logging options.
     #[command(flatten)]
     pub log: LogArgs,

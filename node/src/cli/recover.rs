@@ -2,14 +2,16 @@
 //! a new cluster's first node; `backups` lists and verifies backups.
 
 use std::collections::BTreeSet;
-use std::io::{Write as _, stdout};
+use std::io::{BufReader, ErrorKind, Write as _, stdout};
 use std::path::Path;
 
 use anyhow::Context as _;
 use confman_api::cluster::BackupView;
 use confman_core::cluster::{RecoveryCause, StampKey};
 use confman_core::ids::ClusterId;
+use confman_core::proposal::DeclaredAccess;
 use confman_store::{NewClusterSpec, RebuildError, RebuildSummary};
+use flate2::bufread::GzDecoder;
 
 use super::args::{BackupsArgs, NewClusterArgs, RecoverArgs, RestoreArgs};
 use super::run::block_on;
@@ -61,6 +63,7 @@ async fn verify_backup(source: &Destination, backup: &BackupView, dir: tempfile:
         keep_until: None,
         stamp_keys: Vec::new(),
         root_admins: BTreeSet::new(),
+        declared_access: None,
     };
     let selector = BackupSelector {
         cluster_id: Some(backup.cluster_id.clone()),
@@ -179,6 +182,7 @@ fn new_cluster_from_args(
     keep_until: Option<u64>,
 ) -> anyhow::Result<NewClusterSpec> {
     let stamp_keys = args.stamp_keys.as_deref().map(read_stamp_keys).transpose()?;
+    let declared_access = args.declared_access.as_deref().map(read_declared_access).transpose()?;
     Ok(NewClusterSpec {
         cluster_id: args.cluster_id.clone(),
         address: args.advertise.clone(),
@@ -187,12 +191,28 @@ fn new_cluster_from_args(
         keep_until,
         stamp_keys: stamp_keys.unwrap_or_default(),
         root_admins: args.root_admins.iter().cloned().collect(),
+        declared_access: declared_access.flatten(),
     })
 }
 
 fn read_stamp_keys(file: &Path) -> anyhow::Result<Vec<StampKey>> {
     let text = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
     serde_json::from_slice(&text).with_context(|| format!("{} is no list of stamp keys", file.display()))
+}
+
+/// The file is missing if an operator of an earlier release started the recovery, whose init container stays for good.
+fn read_declared_access(file: &Path) -> anyhow::Result<Option<DeclaredAccess>> {
+    let compressed = match std::fs::read(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            writeln!(stdout(), "{} does not exist, so no role is revoked", file.display())?;
+            return Ok(None);
+        }
+        read => read.with_context(|| format!("cannot read {}", file.display()))?,
+    };
+    let declared = serde_json::from_reader(BufReader::new(GzDecoder::new(compressed.as_slice())));
+    declared
+        .map(Some)
+        .with_context(|| format!("{} is not the operator's list of roles", file.display()))
 }
 
 fn report_rebuilt(args: &NewClusterArgs, rebuilt: &RebuildSummary) -> anyhow::Result<()> {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use confman_core::cluster::{Recovery, RecoveryCause, StampKey};
 use confman_core::ids::{ClusterId, NamespacePath, StandbyName, Timestamp};
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, Proposal, RecoverCluster};
+use confman_core::proposal::{Command, DeclaredAccess, Proposal, RecoverCluster};
 use confman_core::publish_request::RequestState;
 use openraft::EntryPayload;
 use openraft::storage::RaftLogStorage as _;
@@ -37,6 +37,8 @@ pub struct NewClusterSpec {
     pub stamp_keys: Vec<StampKey>,
     /// If these are two people, they replace an owner in the recovered state. Otherwise they are ignored.
     pub root_admins: BTreeSet<Principal>,
+    /// The recovered state loses the roles that these manifests no longer grant.
+    pub declared_access: Option<DeclaredAccess>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -219,16 +221,6 @@ fn apply_recovery_entry(
         },
         index: Recovery::first_index(kept_index, new_cluster.time),
     };
-    // Members on an older release cannot decode the admins, and no cluster of theirs has an owner.
-    let has_owner = store
-        .reader
-        .cluster()
-        .is_some_and(|cluster| cluster.identity.owner.is_some());
-    let root_admins = if has_owner {
-        new_cluster.root_admins.clone()
-    } else {
-        BTreeSet::new()
-    };
     let proposal = Proposal {
         proposed_at: new_cluster.time,
         trace_id: None,
@@ -238,7 +230,8 @@ fn apply_recovery_entry(
             kept_index,
             cause: new_cluster.cause,
             stamp_keys: new_cluster.stamp_keys.clone(),
-            root_admins,
+            root_admins: new_cluster.root_admins.clone(),
+            declared_access: new_cluster.declared_access.clone(),
         }),
     };
     let member = Member {

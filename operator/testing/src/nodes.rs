@@ -199,7 +199,7 @@ impl LocalNodes {
     fn set_backup_env(&self, command: &mut Command, container: &Container) {
         for variable in container.env.iter().flatten() {
             let (name, value) = (variable.name.as_str(), variable.value.as_deref().unwrap_or_default());
-            if name == "CONFMAN_STAMP_KEYS" {
+            if matches!(name, "CONFMAN_STAMP_KEYS" | "CONFMAN_DECLARED_ACCESS") {
                 command.env(name, self.path(value.trim_start_matches("/etc/confman/")));
             } else if name == "CONFMAN_BACKUP_URL" && value.starts_with("file:") {
                 command.env(name, value);

@@ -6,7 +6,7 @@ use confman_crds::{ConfigNamespace, ConfmanCluster, PROJECTION_CLUSTER_ANNOTATIO
 use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::Deployment;
-use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Secret};
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 use serde_json::{Value, json};
@@ -15,6 +15,7 @@ use crate::day_two::patch_cluster_spec;
 use crate::kubelet::Kubelet;
 use crate::projections::wait_data;
 use crate::rbac::{self, EVICT_ROLE, ROLLOUT_ROLE};
+use crate::tls::{probe_address, server_ca};
 use crate::world::{CLUSTER, World, request_for};
 
 /// `released` loses its cluster ID, as if 0.6.0 had written it.
@@ -59,9 +60,6 @@ async fn lose_cluster(world: &World) {
     let claims = world.api::<PersistentVolumeClaim>();
     claims.must_delete("data-demo-0").await;
     claims.wait_gone("data-demo-0").await;
-    for name in ["demo-ca", "demo-courier"] {
-        world.api::<Secret>().must_delete(name).await;
-    }
     remove_cluster_id(world).await;
 }
 
@@ -120,6 +118,29 @@ async fn older_backup_holds_config_maps_until_it_has_their_content() {
     let before = wait_for_all(&world, "v2").await;
     world.create_cluster(json!({"restoreFrom": {"source": place}})).await;
     Box::pin(assert_held_until_equal(&world, &before)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restore_keeps_the_ca_and_brings_back_no_revoked_role() {
+    let backups = tempfile::tempdir().expect("a temporary folder");
+    let (world, _kubelet) = Box::pin(start_projecting()).await;
+    let place = json!({"url": format!("file://{}", backups.path().display()), "claimName": "backups"});
+    patch_cluster_spec(&world, json!({"backup": {"destination": place}})).await;
+    world.wait_cluster("BackupSucceeded", "True").await;
+    let ca = server_ca(&world).await;
+    assert!(world.read("api-version").await.is_some());
+
+    let revoked = json!({"roles": {"publisher": ["user:bob"]}});
+    world.change_namespace("payments", "platform", revoked).await;
+    lose_cluster(&world).await;
+    world.create_cluster(json!({"restoreFrom": {"source": place}})).await;
+    world.wait_cluster("Ready", "True").await;
+    let probed = probe_address(world.nodes.https_address(0), CLUSTER, &ca).await;
+    probed.expect("readers still trust the cluster");
+    assert_eq!(world.read("api-version").await, None);
+    world.wait_namespace_reason("payments", "Ready", "InvalidStamp").await;
+    world.restamp("payments", "platform").await;
+    world.wait_namespace("payments", "Ready").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -12,6 +12,7 @@ pub(super) mod identity;
 pub(super) mod initial_roles;
 pub(super) mod owner;
 pub(super) mod request;
+pub(super) mod revocation;
 pub(super) mod rules;
 pub(super) mod stamp_key;
 pub(super) mod update;

@@ -73,6 +73,9 @@ pub struct AuditDetail {
     /// The number of copies that a finished erasure or re-encryption had to leave.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remaining_copies: Option<u64>,
+    /// The name of the request's `PublishRequest` object. Only a node adds it, since no hashed member has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub request_name: Option<String>,
 }
 
 impl AuditDetail {

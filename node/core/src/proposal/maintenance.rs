@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::{RecoveryCause, StampKey};
 use crate::digest::Digest;
-use crate::ids::{ClusterId, Period};
+use crate::ids::{ClusterId, NamespacePath, Period};
+use crate::namespace::RoleAssignments;
 use crate::principal::Principal;
 
 /// Turns the state of a lost cluster into a new cluster. The recovering node appends this command to its own log, which
@@ -24,6 +25,31 @@ pub struct RecoverCluster {
     /// If these are two people, they replace an owner in the recovered state, and review is turned on.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub root_admins: BTreeSet<Principal>,
+    /// The recovered state loses the roles that these manifests no longer grant.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub declared_access: Option<DeclaredAccess>,
+}
+
+/// The access that the manifests in Kubernetes grant when a recovery starts. The operator may be newer than the node
+/// that reads this, so unknown fields are ignored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeclaredAccess {
+    /// The root admins of the `ConfmanCluster`, including its owner.
+    pub root_admins: BTreeSet<Principal>,
+    pub namespaces: Vec<DeclaredRoles>,
+}
+
+/// The roles in the spec of one `ConfigNamespace`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeclaredRoles {
+    pub path: NamespacePath,
+    pub kubernetes_namespace: String,
+    pub name: String,
+    /// Whether the lost cluster had accepted the object. If not, it counts only if the recovered state has its claim.
+    pub was_accepted: bool,
+    pub roles: RoleAssignments,
 }
 
 /// Adds root admins without approval. No route accepts this command: a node proposes it for whoever can write to its

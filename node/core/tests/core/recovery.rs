@@ -24,6 +24,7 @@ fn recovery_at(id: &str, kept_index: u64, cause: RecoveryCause) -> Command {
         cause,
         stamp_keys: Vec::new(),
         root_admins: [].into(),
+        declared_access: None,
     })
 }
 
@@ -90,6 +91,7 @@ fn recovered_cluster_trusts_given_stamp_keys() {
             cause: RecoveryCause::Backup,
             stamp_keys: vec![stamp_key(KEY, seconds(KEY_DAYS * 24 * 3600)), other.clone()],
             root_admins: [].into(),
+            declared_access: None,
         }))
         .expect("a recovery");
     assert_eq!(

@@ -523,6 +523,7 @@ fn internal_commands() -> Vec<(&'static str, Command)> {
         cause: RecoveryCause::Volume,
         stamp_keys: Vec::new(),
         root_admins: [].into(),
+        declared_access: None,
     };
     let agreed = CompareReplicas {
         agreed: Some(Checkpoint {

@@ -34,6 +34,7 @@ fn new_cluster() -> NewClusterSpec {
         keep_until: None,
         stamp_keys: Vec::new(),
         root_admins: [].into(),
+        declared_access: None,
     }
 }
 

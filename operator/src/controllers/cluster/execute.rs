@@ -1,6 +1,7 @@
 //! The execute step: performs the plan's steps in order. Every step is idempotent.
 
 mod change;
+mod declared_access;
 
 use confman_api::client::ClientError;
 use confman_api::ids::ClusterId;
@@ -13,8 +14,8 @@ use kube::{Api, Resource as _, ResourceExt as _};
 use serde_json::json;
 
 use super::model::{
-    CLUSTER_ID_ANNOTATION, ExecutionResult, LOST_CLUSTER_ID_ANNOTATION, Observed, Plan, PrunableObject,
-    RECOVERED_FROM_ANNOTATION, Recovery, STAMP_KEYS_ENTRY, Step, TOKEN_ENTRY,
+    CLUSTER_ID_ANNOTATION, DECLARED_ACCESS_ENTRY, ExecutionResult, LOST_CLUSTER_ID_ANNOTATION, Observed, Plan,
+    PrunableObject, RECOVERED_FROM_ANNOTATION, Recovery, STAMP_KEYS_ENTRY, SecretState, Step, TOKEN_ENTRY,
 };
 use super::plan::recovery;
 use super::resources::prune_protection::{self, protection_patch};
@@ -39,23 +40,26 @@ pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context)
     for step in &plan.steps {
         match step {
             Step::CreateCa => secrets.create_ca().await?,
+            Step::TakeOverCa => secrets.take_over_ca(observed).await?,
             Step::IssueNodeCertificates => secrets.issue_node_certificates(observed).await?,
             Step::IssueClientCertificate => {
                 secrets.issue_client_certificate().await?;
                 context.node_clients().by_uid.forget(&observed.uid());
             }
             Step::CreateBootstrapToken => secrets.create_bootstrap_token(observed).await?,
+            Step::WriteDeclaredAccess => secrets.write_declared_access(observed, context).await?,
             Step::ProtectFromPruning(object) => protect_from_pruning(object, &secrets.names, context).await,
             Step::Apply(objects) => apply_resources(objects, observed, context).await?,
             Step::Initialise(body) => bootstrap(body, observed, context, &mut result).await?,
             Step::RegisterStampKey(key) => register_stamp_key(key, observed, context).await?,
             Step::RetireStampKey(order) => retire_stamp_key(order, observed, context).await?,
-            Step::DeleteBootstrapToken => secrets.delete_bootstrap_token().await?,
+            Step::DeleteBootstrapToken => secrets.delete(&secrets.names.bootstrap_secret()).await?,
             Step::Recover {
                 recovery,
                 new_cluster_id,
             } => {
-                secrets.record_recovery(recovery, new_cluster_id).await?;
+                secrets.write_declared_access(observed, context).await?;
+                secrets.record_cluster_id(new_cluster_id, Some(recovery)).await?;
                 result.events.push(recovery::started_event(recovery, new_cluster_id));
             }
             Step::Change(operation) => change::execute(operation, observed, context, &mut result).await?,
@@ -169,6 +173,16 @@ impl ClusterSecrets {
             .await
     }
 
+    async fn take_over_ca(&self, observed: &Observed) -> Result<(), Error> {
+        if matches!(observed.client_certificate, SecretState::OtherCluster(_)) {
+            self.delete(&self.names.operator_client_secret()).await?;
+        }
+        if matches!(observed.ca_secret, SecretState::OtherCluster(_)) {
+            self.record_cluster_id(&self.cluster_id, None).await?;
+        }
+        Ok(())
+    }
+
     async fn load_ca(&self) -> Result<Authority, Error> {
         let name = self.names.ca_secret();
         let secret = self.api.get(&name).await.map_err(Error::kubernetes("read the CA"))?;
@@ -223,15 +237,26 @@ impl ClusterSecrets {
         self.create_if_absent(secret).await
     }
 
-    async fn delete_bootstrap_token(&self) -> Result<(), Error> {
-        let name = self.names.bootstrap_secret();
-        change::ignore_already_deleted(self.api.delete(&name, &DeleteParams::default()).await.map(drop))
+    /// Adds the entry to the bootstrap Secret. The apply keeps any token, which a create has written.
+    async fn write_declared_access(&self, observed: &Observed, context: &Context) -> Result<(), Error> {
+        let access = declared_access::encode(&observed.cluster, context).await?;
+        let mut secret = self.build_secret(self.names.bootstrap_secret(), Vec::new());
+        secret.data = Some([(DECLARED_ACCESS_ENTRY.to_owned(), access)].into());
+        secret.metadata.owner_references = Some(observed.cluster.controller_owner_ref(&()).into_iter().collect());
+        self.apply(secret).await
     }
 
-    /// Records on the CA Secret that the cluster is recovered from a surviving volume, and continues as
-    /// `new_cluster_id`.
-    async fn record_recovery(&self, recovery: &Recovery, new_cluster_id: &str) -> Result<(), Error> {
-        let annotations = json!({CLUSTER_ID_ANNOTATION: new_cluster_id, LOST_CLUSTER_ID_ANNOTATION: recovery.lost_cluster_id, RECOVERED_FROM_ANNOTATION: recovery.pod});
+    async fn delete(&self, name: &str) -> Result<(), Error> {
+        change::ignore_already_deleted(self.api.delete(name, &DeleteParams::default()).await.map(drop))
+    }
+
+    /// Records on the CA Secret which cluster it belongs to, and whether that is recovered from a surviving volume.
+    async fn record_cluster_id(&self, cluster_id: &str, recovery: Option<&Recovery>) -> Result<(), Error> {
+        let annotations = json!({
+            CLUSTER_ID_ANNOTATION: cluster_id,
+            LOST_CLUSTER_ID_ANNOTATION: recovery.map(|recovery| &recovery.lost_cluster_id),
+            RECOVERED_FROM_ANNOTATION: recovery.map(|recovery| &recovery.pod),
+        });
         let patch = Patch::Merge(json!({"metadata": {"annotations": annotations}}));
         let params = PatchParams::apply(FIELD_MANAGER);
         let written = self.api.patch(&self.names.ca_secret(), &params, &patch).await;

@@ -19,6 +19,8 @@ pub(crate) const CLUSTER_ID_ANNOTATION: &str = "confman.io/cluster-id";
 pub(crate) const TOKEN_ENTRY: &str = "token";
 /// Entry of the bootstrap Secret with a JSON list of the stamp keys that a restored cluster must trust.
 pub(crate) const STAMP_KEYS_ENTRY: &str = "stamp-keys.json";
+/// Entry of the bootstrap Secret with the roles that the manifests grant, for a restore or a quorum recovery.
+pub(crate) const DECLARED_ACCESS_ENTRY: &str = "declared-access.json.gz";
 
 /// Annotation on the CA Secret after a quorum recovery: the ID of the cluster that lost quorum.
 pub(crate) const LOST_CLUSTER_ID_ANNOTATION: &str = "confman.io/lost-cluster-id";
@@ -290,9 +292,13 @@ pub(crate) struct Plan {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Step {
     CreateCa,
+    /// Makes the CA of an earlier cluster of this name the cluster's own, and deletes that cluster's client certificate.
+    TakeOverCa,
     IssueNodeCertificates,
     IssueClientCertificate,
     CreateBootstrapToken,
+    /// Tells a restore which roles the manifests grant now.
+    WriteDeclaredAccess,
     /// Patch an ownerless object so that Argo CD does not prune it.
     ProtectFromPruning(PrunableObject),
     /// Server-side apply these child resources.

@@ -41,6 +41,13 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         phase,
     };
     if let Some(message) = other_cluster_secrets_message(observed) {
+        if may_take_over_ca(observed) {
+            let message = "the cluster keeps the CA of an earlier one of its name, which readers trust";
+            return Plan {
+                steps: vec![Step::TakeOverCa],
+                phase: ClusterPhase::Forming(Reason::NodesStarting.with(message)),
+            };
+        }
         return only_renewals(ClusterPhase::Stalled(Reason::SecretsOfAnotherCluster.with(message)));
     }
     let build_bootstrap_request = match prepare_bootstrap(observed) {
@@ -111,8 +118,16 @@ fn certificate_renewal_steps(observed: &Observed) -> Vec<Step> {
     steps
 }
 
+/// Whether a new cluster finds only the Secrets of an earlier one, and no data. Sharing the CA admits no old node, since
+/// each certificate names its cluster's ID.
+fn may_take_over_ca(observed: &Observed) -> bool {
+    !observed.is_bootstrapped()
+        && observed.cluster.spec.adopt_cluster_id.is_none()
+        && observed.claims.iter().all(Option::is_none)
+}
+
 /// Returns the stall message if the Secrets belong to an earlier cluster of the same name. Secrets and volumes outlive
-/// their `ConfmanCluster`, and a new one must not take them over implicitly.
+/// their `ConfmanCluster`, and a new one must not take the data over implicitly.
 fn other_cluster_secrets_message(observed: &Observed) -> Option<String> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     let ((SecretState::OtherCluster(other_id), _) | (_, SecretState::OtherCluster(other_id))) =
@@ -123,9 +138,8 @@ fn other_cluster_secrets_message(observed: &Observed) -> Option<String> {
     let (cluster, namespace) = (&names.cluster, &names.namespace);
     Some(format!(
         "cluster {other_id} had this name, and its Secrets and volumes are kept. To adopt it: kubectl -n {namespace} patch \
-         confmancluster {cluster} --type=merge -p '{{\"spec\":{{\"adoptClusterId\":\"{other_id}\"}}}}'. To start over, losing its data: kubectl -n \
-         {namespace} delete pvc -l {} && kubectl -n {namespace} delete secret {cluster}-ca {cluster}-courier \
-         --ignore-not-found",
+         confmancluster {cluster} --type=merge -p '{{\"spec\":{{\"adoptClusterId\":\"{other_id}\"}}}}'. To restore a backup or start over, losing its data, leave adoptClusterId unset and run: kubectl -n \
+         {namespace} delete pvc -l {}",
         names.pod_label_selector()
     ))
 }
@@ -190,8 +204,13 @@ fn secret_steps(observed: &Observed) -> Vec<Step> {
         steps.push(Step::IssueClientCertificate);
     }
     let is_new = observed.recovery.is_none() && observed.cluster.spec.adopt_cluster_id.is_none();
-    if observed.bootstrap_token.is_none() && !observed.is_bootstrapped() && is_new && can_create_pods(observed) {
+    let is_starting = is_new && !observed.is_bootstrapped() && can_create_pods(observed);
+    if is_starting && observed.bootstrap_token.is_none() {
         steps.push(Step::CreateBootstrapToken);
+    }
+    // Each reconcile repeats this until the restore is done, since it may wait long for a volume or its backup.
+    if is_starting && observed.cluster.spec.restore_from.is_some() {
+        steps.push(Step::WriteDeclaredAccess);
     }
     steps
 }

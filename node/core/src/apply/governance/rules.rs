@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use self::retention::{check_retention, retention_loosening};
 use self::roles::role_loosenings;
-pub(crate) use self::roles::{check_new_approver_rules, check_root_admins, has_person, root_admins_loosening};
+pub(crate) use self::roles::{
+    check_new_approver_rules, check_root_admins, has_person, root_admins_loosening, strongest_role_by_subject,
+};
 use self::schemas::schema_loosening;
 pub(crate) use self::schemas::{check_new_schema, check_schema_exists, check_schema_length, check_schema_references};
 use self::workflow::{channel_loosenings, workflow_loosenings};

@@ -15,11 +15,12 @@ use confman_core::namespace::{
 };
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    ActivateStandby, Command, DeclareNamespace, DismissApproval, FailedRollout, GovernCluster, MoveRollout,
-    Precondition, PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins, RecoverCluster, RegisterStampKey,
-    ReleaseNamespace, RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep, SubmitRequest, UndoRollout,
+    ActivateStandby, Command, DeclareNamespace, DeclaredAccess, DeclaredRoles, DismissApproval, FailedRollout,
+    GovernCluster, MoveRollout, Precondition, PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins,
+    RecoverCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep,
+    SubmitRequest, UndoRollout,
 };
-use confman_core::publish_request::{Decision, Terms};
+use confman_core::publish_request::{Decision, Operation, Terms};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
@@ -269,13 +270,7 @@ impl<'a> Step<'a> {
                 approver: subject(self.option("of").expect("an approver")),
                 comment: None,
             }),
-            "restores" => Command::RecoverCluster(RecoverCluster {
-                cluster_id: cluster_id(self.target),
-                kept_index: world.next_position().index - 1,
-                cause: RecoveryCause::Backup,
-                stamp_keys: Vec::new(),
-                root_admins: self.list("admins").into_iter().map(subject).collect(),
-            }),
+            "restores" => self.restore(world),
             "recovers" => Command::RecoverAdmins(RecoverAdmins {
                 admins: self.target.split(',').map(subject).collect(),
                 reason: "they left".to_owned(),
@@ -285,6 +280,43 @@ impl<'a> Step<'a> {
                 .http_command(world, other)
                 .unwrap_or_else(|| unreachable!("unknown verb {other}")),
         }
+    }
+
+    fn restore(&self, world: &World) -> Command {
+        let root_admins = self.list("admins").into_iter().map(subject).collect();
+        Command::RecoverCluster(RecoverCluster {
+            cluster_id: cluster_id(self.target),
+            kept_index: world.next_position().index - 1,
+            cause: if self.has("volume") {
+                RecoveryCause::Volume
+            } else {
+                RecoveryCause::Backup
+            },
+            stamp_keys: Vec::new(),
+            declared_access: self.declared_access(&root_admins),
+            root_admins,
+        })
+    }
+
+    /// `manifest=PATH as=NAME accepted`, with that object's roles.
+    fn declared_access(&self, root_admins: &BTreeSet<Principal>) -> Option<DeclaredAccess> {
+        let path = path(self.option("manifest")?);
+        let Claim {
+            kubernetes_namespace,
+            name,
+            ..
+        } = self.claim();
+        let object = DeclaredRoles {
+            path,
+            kubernetes_namespace,
+            name,
+            was_accepted: self.has("accepted"),
+            roles: self.governance().roles,
+        };
+        Some(DeclaredAccess {
+            root_admins: root_admins.clone(),
+            namespaces: vec![object],
+        })
     }
 
     fn initialise(&self, world: &World) -> Command {
@@ -417,11 +449,15 @@ impl<'a> Step<'a> {
             self.option_or("value", "1"),
         );
         desired.expected_version = self.number("expecting");
+        if let Some(version) = self.number("back") {
+            (desired.operation, desired.value, desired.to_version) = (Operation::Rollback, None, Some(version));
+        }
         desired.terms = self.terms();
         desired.on_behalf_of = self.list("for").into_iter().map(str::to_owned).collect();
         let mut statement = world.requester_statement(self.who, self.target, &desired);
         self.option_or("object", self.target).clone_into(&mut statement.name);
         statement.nonce = nonce(self.option_or("nonce", self.target));
+        statement.time = self.time("stamped").unwrap_or(statement.time);
         if let Some(other) = self.option("altered") {
             desired.value = Some(value(other));
         }

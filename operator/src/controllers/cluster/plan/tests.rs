@@ -98,6 +98,8 @@ pub(crate) fn node_status(leader: Option<&str>, cluster_id: Option<&str>) -> Nod
 fn describe_plan(observed: &Observed) -> String {
     let plan = plan(observed);
     let name = |step: &Step| match step {
+        Step::TakeOverCa => "take over CA".to_owned(),
+        Step::WriteDeclaredAccess => "list roles".to_owned(),
         Step::CreateCa => "make CA".to_owned(),
         Step::IssueNodeCertificates => "make nodes' certificates".to_owned(),
         Step::IssueClientCertificate => "make courier's certificate".to_owned(),
@@ -205,6 +207,7 @@ fn plan_steps_match_snapshot_for_each_state() {
     };
     let other_cluster = Observed {
         ca_secret: SecretState::OtherCluster("cluster-0".to_owned()),
+        claims: vec![None, Some(super::change::tests::claim("1Gi", None)), None],
         ..starting_cluster()
     };
     let ca_deleted = Observed {
@@ -665,6 +668,17 @@ fn cluster_stalled_on_ca_renews_stamp_keys_but_no_certificate() {
         let expected = format!("register three, retire one => Stalled(Cause {{ reason: {reason},");
         assert!(outline.starts_with(&expected), "{outline}");
     }
+}
+
+#[test]
+fn new_cluster_takes_over_the_ca_once_the_earlier_volumes_are_gone() {
+    let mut observed = Observed {
+        ca_secret: SecretState::OtherCluster("cluster-0".to_owned()),
+        ..starting_cluster()
+    };
+    assert!(describe_plan(&observed).starts_with("take over CA => Forming"));
+    observed.cluster.spec.adopt_cluster_id = Some("misspelt".to_owned());
+    assert!(describe_plan(&observed).contains("SecretsOfAnotherCluster"));
 }
 
 #[test]

@@ -16,7 +16,7 @@ use super::ports::{HTTP_PORT, HTTPS_PORT, PORTS};
 use super::secrets::SERVING_ENTRIES;
 use super::settings::{self, env_var};
 use super::tls;
-use crate::controllers::cluster::model::{ResourceInputs, STAMP_KEYS_ENTRY};
+use crate::controllers::cluster::model::{DECLARED_ACCESS_ENTRY, ResourceInputs, STAMP_KEYS_ENTRY};
 use crate::error::Error;
 use crate::names::{ClusterNames, has_recorded_id};
 use crate::node_client::clients::{CERTIFICATE_ENTRY, KEY_ENTRY, PEER_PORT};
@@ -321,12 +321,15 @@ fn restore_container(
 /// Builds an init container with the image, environment, mounts and resources of `node`. It needs resources because a
 /// `ResourceQuota` rejects a pod in which any container lacks them.
 fn init_container(cluster: &ConfmanCluster, node: &Container, name: &str, arguments: Vec<String>) -> Container {
-    let env = node.env.iter().flatten().cloned().chain(root_admins_variable(cluster));
+    let declared_access = format!("/etc/confman/bootstrap/{DECLARED_ACCESS_ENTRY}");
+    let mut env = node.env.clone().unwrap_or_default();
+    env.push(env_var("CONFMAN_DECLARED_ACCESS", &declared_access));
+    env.extend(root_admins_variable(cluster));
     Container {
         name: name.to_owned(),
         args: Some(arguments),
         image: node.image.clone(),
-        env: Some(env.collect()),
+        env: Some(env),
         resources: node.resources.clone(),
         security_context: node.security_context.clone(),
         volume_mounts: node.volume_mounts.clone(),

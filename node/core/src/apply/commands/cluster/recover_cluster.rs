@@ -5,6 +5,7 @@
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
 use crate::apply::governance::owner::turn_review_on;
+use crate::apply::governance::revocation::revoke_undeclared_roles;
 use crate::apply::governance::stamp_key::{self, is_registered};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::withdraw_open_request;
@@ -12,7 +13,7 @@ use crate::audit::AuditAction;
 use crate::cluster::{ClusterRecord, Recovery, StampKey};
 use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::Outcome;
 use crate::ownership::are_two_people;
 use crate::principal::Principal;
 use crate::proposal::RecoverCluster;
@@ -56,6 +57,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
     journal.record_event(event.comment(Some(&comment)));
     add_stamp_keys(context, &mut journal, &command.stamp_keys)?;
     withdraw_open_requests(context, &mut journal)?;
+    let root = revoke_undeclared_roles(context, &mut journal, command)?;
     let mut recoveries = lost_cluster.recoveries.clone();
     recoveries.push(recovery);
     let cluster = ClusterRecord {
@@ -65,8 +67,6 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
     };
     // The state may be from before review was turned on.
     if cluster.identity.owner.is_some() && are_two_people(&command.root_admins, &cluster.identity) {
-        let root = context.namespace(&NamespacePath::root())?;
-        let root = root.ok_or(Rejection::ClusterNotInitialised)?;
         turn_review_on(context, &mut journal, cluster, &root, command.root_admins.clone());
     } else {
         journal.put(Change::PutCluster(cluster));

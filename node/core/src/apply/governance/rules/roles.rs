@@ -29,7 +29,7 @@ pub(super) fn role_loosenings(before: &RoleAssignments, after: &RoleAssignments)
     lines.collect()
 }
 
-fn strongest_role_by_subject(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {
+pub(crate) fn strongest_role_by_subject(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {
     let mut strongest = BTreeMap::new();
     // Roles iterate weakest first, so the strongest one overwrites the others.
     for (role, subjects) in roles {

@@ -1,0 +1,131 @@
+//! Repeats in a recovered state the revocations that manifests have made since, before any node serves that state.
+//!
+//! This needs no stamp, since whoever recovers a cluster holds all of its data. It needs no cluster version either: the
+//! entry of a recovery is applied once, and reaches the other nodes only as a snapshot.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::change::write_namespace;
+use super::rules::{check_root_admins, settings_audit_change, strongest_role_by_subject};
+use crate::access::Role;
+use crate::apply::context::{ApplyResult, Context};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::audit::AuditAction;
+use crate::cluster::RecoveryCause;
+use crate::identity::Identity;
+use crate::ids::NamespacePath;
+use crate::namespace::{Claim, ConfigNamespace, RoleAssignments};
+use crate::outcome::Rejection;
+use crate::ownership::are_two_people;
+use crate::principal::Principal;
+use crate::proposal::{DeclaredRoles, RecoverCluster};
+use crate::state::StateView;
+
+const AUDIT_COMMENT: &str = "cluster-recovered: the roles follow the manifest";
+
+/// Revokes each role that the manifests do not grant, and returns the root namespace afterwards.
+pub(crate) fn revoke_undeclared_roles<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    command: &RecoverCluster,
+) -> ApplyResult<ConfigNamespace, V> {
+    let root = context.namespace(&NamespacePath::root())?;
+    let root = root.ok_or(Rejection::ClusterNotInitialised)?;
+    let Some(declared) = &command.declared_access else {
+        return Ok(ConfigNamespace::clone(&root));
+    };
+    let mut by_path = BTreeMap::new();
+    for object in &declared.namespaces {
+        if let Some(namespace) = context.namespace(&object.path)?
+            && manages(object, &namespace)
+        {
+            by_path.insert(&object.path, (namespace, &object.roles));
+        }
+    }
+
+    let recovered_roles = &root.settings.governance.roles;
+    let mut declared_roles = recovered_roles.clone();
+    if let Some((_, roles)) = by_path.remove(&root.path) {
+        declared_roles.clone_from(roles);
+    } else if root.claim.is_none() {
+        declared_roles.insert(Role::Admin, declared.root_admins.clone());
+    }
+    let mut root_roles = limit_roles(recovered_roles, &declared_roles);
+    let admins = choose_root_admins(
+        recovered_roles,
+        &declared_roles,
+        command.cause,
+        &context.cluster()?.identity,
+    );
+    root_roles.insert(Role::Admin, admins);
+
+    for (namespace, declared_roles) in by_path.values() {
+        let roles = limit_roles(&namespace.settings.governance.roles, declared_roles);
+        write_roles(context, journal, namespace, roles);
+    }
+    Ok(write_roles(context, journal, &root, root_roles))
+}
+
+fn manages(object: &DeclaredRoles, namespace: &ConfigNamespace) -> bool {
+    let is_its_claim =
+        |claim: &Claim| claim.kubernetes_namespace == object.kubernetes_namespace && claim.name == object.name;
+    object.was_accepted || namespace.claim.as_ref().is_some_and(is_its_claim)
+}
+
+/// Gives each subject the weaker of its recovered and its declared role, so that a demoted reader still reads.
+fn limit_roles(recovered: &RoleAssignments, declared: &RoleAssignments) -> RoleAssignments {
+    let limits = strongest_role_by_subject(declared);
+    let mut limited = RoleAssignments::new();
+    for (role, subjects) in recovered {
+        for subject in subjects {
+            if let Some(limit) = limits.get(subject) {
+                limited.entry(*role.min(limit)).or_default().insert(subject.clone());
+            }
+        }
+    }
+    limited
+}
+
+/// Keeps the root admins who are still declared. If they are too few to approve their successors, a restore takes the
+/// declared ones, as any new cluster does. Otherwise nobody is removed, lest the recovery lock the cluster.
+fn choose_root_admins(
+    recovered: &RoleAssignments,
+    declared: &RoleAssignments,
+    cause: RecoveryCause,
+    identity: &Identity,
+) -> BTreeSet<Principal> {
+    let [recovered, declared] = [recovered, declared].map(|roles| roles.get(&Role::Admin).cloned().unwrap_or_default());
+    let can_govern = |admins: &BTreeSet<Principal>| {
+        // Only `turn_review_on` may give an owner's cluster two people.
+        are_two_people(admins, identity) == are_two_people(&recovered, identity)
+            && check_root_admins("rootAdmins", admins, identity).is_ok()
+    };
+    let remaining = &recovered & &declared;
+    if can_govern(&remaining) {
+        remaining
+    } else if cause == RecoveryCause::Backup && can_govern(&declared) {
+        declared
+    } else {
+        recovered
+    }
+}
+
+/// Leaves `updated_at` alone, so that the stamp of an object that was created during the recovery is not stale.
+fn write_roles<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    recovered: &ConfigNamespace,
+    roles: RoleAssignments,
+) -> ConfigNamespace {
+    let mut namespace = recovered.clone();
+    if strongest_role_by_subject(&roles) == strongest_role_by_subject(&recovered.settings.governance.roles) {
+        return namespace;
+    }
+    namespace.settings.governance.roles = roles;
+    namespace.revision = context.position.index;
+    let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::operator(), &namespace.path)
+        .change(settings_audit_change(Some(&recovered.settings), &namespace.settings));
+    write_namespace(journal, namespace.clone());
+    journal.record_event(event.comment(Some(AUDIT_COMMENT)));
+    namespace
+}
