@@ -181,6 +181,14 @@ pub(crate) fn short_digest(digest: &str) -> String {
     hex.chars().take(SHORT_DIGEST_LEN).collect()
 }
 
+/// Returns true if `name` has the length and characters of a Kubernetes object name, so that it cannot escape its
+/// segment of a request path.
+pub(crate) fn is_valid_object_name(name: &str) -> bool {
+    let is_alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+    let is_allowed = |c: char| is_alphanumeric(c) || matches!(c, '-' | '.');
+    name.len() <= 253 && name.starts_with(is_alphanumeric) && name.chars().all(is_allowed)
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

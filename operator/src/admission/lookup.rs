@@ -12,7 +12,7 @@ use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::de::DeserializeOwned;
 
 use super::review::{AdmissionRequest, Denial, UserInfo};
-use crate::names::{cluster_id, cluster_version};
+use crate::names::{cluster_id, cluster_version, is_valid_object_name};
 
 /// The cluster that a stamp is issued for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,9 +124,18 @@ impl ApiServerLookup {
         spec: &PublishRequestSpec,
     ) -> Result<TargetCluster, Denial> {
         let found = async {
-            let namespace = self
-                .get_config_namespace(&request.namespace, &spec.namespace_ref.name)
-                .await?;
+            let name = &spec.namespace_ref.name;
+            let namespace = match self.get_config_namespace(&request.namespace, name).await {
+                // Objects may arrive in any order, as long as it is clear which cluster the stamp is for.
+                Err(missing) if missing.is_conflict() => {
+                    let cluster = self.find_only_cluster(&request.namespace).await?.ok_or(missing)?;
+                    request.warning.get_or_init(|| {
+                        format!("spec.namespaceRef.name: there is no ConfigNamespace {name} yet; this waits for it")
+                    });
+                    return TargetCluster::from_cluster(&cluster);
+                }
+                found => found?,
+            };
             // Skip this on a dry run: Flux first dry-runs a whole commit, which may also contain the workflow change
             // that allows these terms.
             if !request.dry_run {
@@ -136,6 +145,23 @@ impl ApiServerLookup {
                 .await
         };
         request.cluster_or_placeholder(found.await)
+    }
+
+    /// Returns the cluster that is in `kubernetes_namespace` or delegates paths to it, if there is exactly one.
+    async fn find_only_cluster(&self, kubernetes_namespace: &str) -> Result<Option<ConfmanCluster>, Denial> {
+        let mut clusters = self.list_clusters().await?;
+        clusters.retain(|cluster| {
+            let mut delegations = cluster.spec.delegations.iter();
+            cluster.metadata.namespace.as_deref() == Some(kubernetes_namespace)
+                || delegations.any(|delegation| delegation.kubernetes_namespace == kubernetes_namespace)
+        });
+        Ok(if clusters.len() == 1 { clusters.pop() } else { None })
+    }
+
+    async fn list_clusters(&self) -> Result<Vec<ConfmanCluster>, Denial> {
+        let api = Api::<ConfmanCluster>::all(self.client.clone());
+        let listed = api.list(&ListParams::default()).await;
+        Ok(listed.map_err(|error| to_lookup_denial(&error))?.items)
     }
 
     async fn get_config_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<ConfigNamespace, Denial> {
@@ -171,10 +197,7 @@ impl ApiServerLookup {
     /// Denies a login if an older `ConfmanCluster` has the same cluster ID, because the pods of `cluster` could replay
     /// the login against that older cluster.
     pub(super) async fn check_owns_cluster_id(&self, cluster: &TargetCluster) -> Result<(), Denial> {
-        let all = Api::<ConfmanCluster>::all(self.client.clone())
-            .list(&ListParams::default())
-            .await;
-        let mut holders = all.map_err(|error| to_lookup_denial(&error))?.items;
+        let mut holders = self.list_clusters().await?;
         holders.retain(|holder| cluster_id(holder) == cluster.id.as_str());
         // An object that adopted the ID always ranks after the object that created it.
         let first = holders.iter().min_by_key(|holder| {
@@ -224,14 +247,6 @@ impl ApiServerLookup {
         let status = response.map_err(|error| to_lookup_denial(&error))?.status;
         Ok(status.is_some_and(|status| status.allowed))
     }
-}
-
-/// Returns true if `name` has the length and characters of a Kubernetes object name, so that it cannot escape its
-/// segment of a request path.
-pub(super) fn is_valid_object_name(name: &str) -> bool {
-    let is_alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
-    let is_allowed = |c: char| is_alphanumeric(c) || matches!(c, '-' | '.');
-    name.len() <= 253 && name.starts_with(is_alphanumeric) && name.chars().all(is_allowed)
 }
 
 pub(super) fn to_lookup_denial(error: &kube::Error) -> Denial {

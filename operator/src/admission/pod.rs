@@ -12,10 +12,10 @@ use serde_json::json;
 
 use super::claims;
 use super::deploy::pods::provide_copy;
-use super::lookup::is_valid_object_name;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
 use crate::canary::{copy_name, owns};
+use crate::names::is_valid_object_name;
 
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> Result<Mutation, Denial> {
     let pod: DynamicObject = parse(require_object(request.object)?)?;

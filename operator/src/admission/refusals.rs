@@ -12,8 +12,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::expiring_map::{Entries, ExpiringMap, entry_key};
-use super::lookup::{ApiServerLookup, is_valid_object_name, to_lookup_denial};
+use super::lookup::{ApiServerLookup, to_lookup_denial};
 use super::review::{AdmissionRequest, Denial, parse, require_object};
+use crate::names::is_valid_object_name;
 
 static REFUSALS: ExpiringMap = ExpiringMap {
     name: "confman-refused-deploys",

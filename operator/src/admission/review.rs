@@ -2,6 +2,7 @@
 //! depth has been checked.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use confman_api::access_log::{self, Entry, Event};
 use confman_api::principal::Principal;
@@ -47,6 +48,9 @@ pub struct AdmissionRequest<'a> {
     /// The options of the write, such as its `fieldManager`.
     #[serde(default)]
     pub options: Value,
+    /// A warning for the response that only a lookup could find.
+    #[serde(skip)]
+    pub(super) warning: OnceLock<String>,
 }
 
 impl AdmissionRequest<'_> {

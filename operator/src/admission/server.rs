@@ -281,6 +281,7 @@ async fn handle_review(
     extra_warnings.extend(confman_cluster::certificates_warning(&request));
     extra_warnings.extend(config_namespace::expired_freeze_warning(&request));
     extra_warnings.extend(config_namespace::rollout_warnings(&request));
+    extra_warnings.extend(request.warning.get().cloned());
     let mut warnings: Vec<&str> = publish_request::rounding_warnings(&request);
     warnings.extend(extra_warnings.iter().map(String::as_str));
     json_response(&response_json(&request.uid, &result, &warnings))

@@ -74,6 +74,29 @@ async fn dry_run_allows_missing_referenced_objects() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn request_may_precede_its_config_namespace_unless_the_cluster_is_ambiguous() {
+    let world = World::new().await;
+    let early = |name: &str, mut spec: serde_json::Value| {
+        spec["namespaceRef"] = json!({"name": "later"});
+        json!({"metadata": {"name": name}, "spec": spec}).to_string()
+    };
+    for (plural, spec) in [
+        ("publishrequests", valid_request_spec()),
+        ("configsets", json!({"values": {"a": 1}})),
+    ] {
+        let warnings = world.create_with_warnings("ada", plural, early("early", spec)).await;
+        assert!(warnings.contains("no ConfigNamespace later yet"), "{warnings}");
+    }
+    let second = json!({"rootAdmins": ["user:ada", "user:bob"]});
+    let created = world.create("admin", "confmanclusters", "second", second).await;
+    created.expect("a second cluster");
+    let ambiguous = world
+        .post("ada", "publishrequests", early("ambiguous", valid_request_spec()), "")
+        .await;
+    assert_denied(ambiguous, "create it first");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn deeply_nested_value_is_denied_and_listing_works() {
     let world = World::new().await;
     let object = |name: &str, open: &str, close: &str, levels: usize| {
@@ -176,10 +199,6 @@ async fn invalid_request_error_names_field() {
         (
             json!({"reason": "x".repeat(2049)}),
             "spec.reason: it has 2049 bytes, the limit is 2048",
-        ),
-        (
-            json!({"namespaceRef": {"name": "nowhere"}}),
-            "spec.namespaceRef.name: there is no ConfigNamespace nowhere",
         ),
     ];
     for (change, named) in cases {

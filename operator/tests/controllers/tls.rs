@@ -8,7 +8,7 @@ use confman_operator::certificates::Authority;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, Secret, Service};
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Secret, Service};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{ApiResource, DynamicObject, PostParams};
 use kube::core::GroupVersionKind;
@@ -32,7 +32,7 @@ async fn make_secret(world: &World, name: &str, entries: Value) -> Secret {
 }
 
 /// Waits for the CA that the operator publishes for clients.
-async fn server_ca(world: &World) -> String {
+pub(crate) async fn server_ca(world: &World) -> String {
     eventually("the CA for clients", async || {
         let map = world.api::<ConfigMap>().get_opt("demo-server-ca").await;
         let data = map.expect("ConfigMaps can be read").and_then(|map| map.data);
@@ -47,7 +47,7 @@ async fn probe_tls(world: &World, host: &str, ca: &str) -> std::io::Result<Vec<u
     probe_address(world.nodes.http_address(0), host, ca).await
 }
 
-async fn probe_address(address: SocketAddr, host: &str, ca: &str) -> std::io::Result<Vec<u8>> {
+pub(crate) async fn probe_address(address: SocketAddr, host: &str, ca: &str) -> std::io::Result<Vec<u8>> {
     let mut roots = RootCertStore::empty();
     let ca = CertificateDer::from_pem_slice(ca.as_bytes()).expect("a certificate");
     roots.add(ca).expect("a CA");
@@ -160,6 +160,53 @@ async fn foreign_config_map_is_not_overwritten_with_the_ca() {
         .wait_until("payments", "the other name is used", uses_fallback)
         .await;
     assert_eq!(json!(maps.must_get(CA_COPY).await.data), json!({"ca.crt": "theirs"}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn viewer_in_another_kubernetes_namespace_gets_the_ca_even_if_that_comes_later() {
+    let world = World::bootstrapped(1, json!({})).await;
+    world.wait_cluster("Ready", "True").await;
+    let apps = format!("{}-apps", world.namespace);
+    let viewers = [
+        format!("serviceaccount:{apps}/web"),
+        "serviceaccount:no?name/web".to_owned(),
+    ];
+    world.declare_payments(json!({"roles": {"viewer": viewers}})).await;
+    let message = world
+        .wait_namespace_reason("payments", "CaPublished", "WriteDenied")
+        .await;
+    assert!(message.contains(&apps), "{message}");
+
+    let namespaces = Api::<Namespace>::all(world.client.clone());
+    namespaces.must_create(json!({"metadata": {"name": apps}})).await;
+    let maps = Api::<ConfigMap>::namespaced(world.client.clone(), &apps);
+    let copy = eventually("the copy", async || maps.find(CA_COPY).await.ok_or("not yet")).await;
+    let ca = &copy.data.expect("data")["ca.crt"];
+    let probed = probe_address(world.nodes.https_address(0), CLUSTER, ca).await;
+    probed.expect("the copy verifies the nodes");
+    let is_clear = |object: &ConfigNamespace| !json!(object.status).to_string().contains("CaPublished");
+    world
+        .api()
+        .wait_until("payments", "the failure is over", is_clear)
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn viewer_does_not_replace_the_ca_of_another_cluster() {
+    let world = World::bootstrapped(1, json!({})).await;
+    world.wait_cluster("Ready", "True").await;
+    let apps = confman_operator_testing::kubernetes::create_namespace(&world.client).await;
+    let maps = Api::<ConfigMap>::namespaced(world.client.clone(), &apps);
+    let metadata = json!({"name": CA_COPY, "annotations": {confman_crds::CA_CLUSTER_ANNOTATION: "config/other"}});
+    let theirs = maps
+        .must_create(json!({"metadata": metadata, "data": {"ca.crt": "theirs"}}))
+        .await;
+    let roles = json!({"viewer": [format!("group:system:serviceaccounts:{apps}")]});
+    world.declare_payments(json!({"roles": roles})).await;
+    world
+        .wait_namespace_reason("payments", "CaPublished", "NameTaken")
+        .await;
+    assert_eq!(maps.must_get(CA_COPY).await, theirs);
 }
 
 async fn mounted_tls_secret(world: &World) -> Option<String> {

@@ -10,9 +10,9 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ObjectMeta, PostParams};
 use kube::{Api, Client};
 
-use crate::admission::lookup::is_valid_object_name;
 use crate::deploy::templates::{Origin, reaches_new_workload};
 use crate::deploy::{copy_name, is_overwritten, write_copy};
+use crate::names::is_valid_object_name;
 
 /// The time from a review until its update is stored.
 const STORAGE_DELAY: Duration = Duration::from_secs(3);

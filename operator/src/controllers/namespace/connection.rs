@@ -1,21 +1,22 @@
 //! Tells applications how to reach the nodes: finds the URL for `status.connection`, and copies the cluster's CAs into
-//! the object's Kubernetes namespace.
+//! the object's Kubernetes namespace, and into those of the `ServiceAccount`s among its viewers.
 //!
 //! The `ConfigNamespace`s of one cluster share the copy. It has no owner, because pods that mount it must still start
 //! after those objects or their CRD are deleted. Another cluster can then take it over.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::{CA_CLUSTER_ANNOTATION, ConfigNamespace, ConfmanCluster, Connection};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DynamicObject, ObjectMeta, Patch, PatchParams, PostParams};
-use kube::{Api, Resource as _, ResourceExt as _};
+use kube::{Resource as _, ResourceExt as _};
 use serde_json::json;
 
 use crate::controllers::config_map::classify_denial;
 use crate::error::Error;
-use crate::names::{ClusterNames, FIELD_MANAGER, SHARED_CA_CONFIG_MAP};
+use crate::names::{ClusterNames, FIELD_MANAGER, SHARED_CA_CONFIG_MAP, is_valid_object_name};
 use crate::node_client::clients::CA_ENTRY;
 use crate::reason::{Cause, Reason};
 use crate::runtime::caches::ca_copies::CheckedCopy;
@@ -79,6 +80,7 @@ pub(super) async fn follow_offers(context: &Context) {
 /// Copies the CAs if `offer` has any. Returns the connection for the status, and a condition if the copy failed.
 pub(super) async fn sync(
     object: &ConfigNamespace,
+    viewers: Option<&BTreeSet<Principal>>,
     offer: Option<&Offer>,
     context: &Context,
 ) -> Result<(Option<Connection>, Option<ConditionSpec>), Error> {
@@ -92,13 +94,19 @@ pub(super) async fn sync(
     let Some(digest) = &offer.ca_digest else {
         return Ok((connection(None), None));
     };
+    let mut readers: BTreeSet<&str> = viewers
+        .into_iter()
+        .flatten()
+        .filter_map(kubernetes_namespace_of)
+        .collect();
+    readers.remove(object.metadata.namespace.as_deref().unwrap_or_default());
     // Every publish causes a reconcile, so skip a copy that was checked a moment ago.
     let uid = object.uid().unwrap_or_default();
     let fingerprint = |name: &str| {
         [DynamicObject {
             types: None,
             metadata: ObjectMeta::default(),
-            data: json!({"name": name, "digest": digest}),
+            data: json!({"name": name, "digest": digest, "readers": readers}),
         }]
     };
     let in_use = stored_connection(object).and_then(|stored| stored.ca_config_map.as_deref());
@@ -112,6 +120,7 @@ pub(super) async fn sync(
     };
     if let Some(Some(full)) = turn.as_deref()
         && full.is_current(digest)
+        && readers.is_empty()
     {
         context.applied.record(&uid, &fingerprint(&full.name));
         return Ok((connection(Some(full.name.clone())), None));
@@ -128,8 +137,15 @@ pub(super) async fn sync(
                     checked_at: Instant::now(),
                 });
             }
-            context.applied.record(&uid, &fingerprint(&name));
-            return Ok((connection(Some(name)), None));
+            drop(turn);
+            let failure = publish_to_readers(object, &readers, &pem, context).await;
+            if failure.is_none() {
+                context.applied.record(&uid, &fingerprint(&name));
+            }
+            return Ok((
+                connection(Some(name)),
+                failure.map(|cause| cause.condition(CA_PUBLISHED, "False")),
+            ));
         }
         Ok(Err(cause)) => cause,
         Err(error) => classify_denial(error, object, context)?,
@@ -153,18 +169,12 @@ async fn publish(
     pem: &str,
     context: &Context,
 ) -> Result<Result<String, Cause>, Error> {
-    let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
+    let namespace = object.namespace().unwrap_or_default();
     let fallback = ClusterNames::referred_to_by(object).ca_copy_config_map();
     let mut names = [SHARED_CA_CONFIG_MAP, fallback.as_str()];
     names.sort_by_key(|name| Some(*name) != in_use);
     for name in names {
-        let mut written = write_copy(&api, object, name, pem, context).await;
-        for _ in 1..MAX_ATTEMPTS {
-            if !matches!(&written, Err(kube::Error::Api(status)) if status.code == 409) {
-                break;
-            }
-            written = write_copy(&api, object, name, pem, context).await;
-        }
+        let written = write_copy(&namespace, object, name, pem, context).await;
         if written.map_err(Error::kubernetes("copy the CA for clients"))? {
             return Ok(Ok(name.to_owned()));
         }
@@ -174,20 +184,82 @@ async fn publish(
     ))))
 }
 
-/// Returns false if the `ConfigMap` `name` belongs to someone else.
+/// Writes the copy into the Kubernetes namespaces of `readers`, and returns the first failure. The operator may write only
+/// the shared name there.
+async fn publish_to_readers(
+    object: &ConfigNamespace,
+    readers: &BTreeSet<&str>,
+    pem: &str,
+    context: &Context,
+) -> Option<Cause> {
+    let mut first_failure = None;
+    for namespace in readers {
+        let (reason, detail) = match write_copy(namespace, object, SHARED_CA_CONFIG_MAP, pem, context).await {
+            Ok(true) => continue,
+            Ok(false) => {
+                let detail = format!(
+                    "its ConfigMap {SHARED_CA_CONFIG_MAP} belongs to others; delete it if no pod needs it, or copy the \
+                     one that status.connection names there under another name"
+                );
+                (Reason::NameTaken, detail)
+            }
+            Err(kube::Error::Api(status)) => (Reason::WriteDenied, status.message),
+            Err(error) => (Reason::WriteDenied, error.to_string()),
+        };
+        let message = format!("the viewers in Kubernetes namespace {namespace} do not have the CA yet: {detail}");
+        first_failure.get_or_insert(reason.with(message));
+    }
+    first_failure
+}
+
+/// The Kubernetes namespace of a `ServiceAccount`, or of the group of all its `ServiceAccount`s.
+fn kubernetes_namespace_of(subject: &Principal) -> Option<&str> {
+    let namespace = match subject.kind {
+        PrincipalKind::ServiceAccount => subject.name.split_once('/')?.0,
+        PrincipalKind::Group => subject.name.strip_prefix("system:serviceaccounts:")?,
+        PrincipalKind::User | PrincipalKind::ApiKey => return None,
+    };
+    is_valid_object_name(namespace).then_some(namespace)
+}
+
+/// Whether `object` needs a copy in the Kubernetes namespace `namespace`.
+fn needs_copy_in(object: &ConfigNamespace, namespace: &str) -> bool {
+    let viewers = object.spec.roles.iter().flat_map(|roles| &roles.viewer);
+    let mut viewers = viewers.filter_map(|subject| Principal::parse(subject).ok());
+    object.metadata.namespace.as_deref() == Some(namespace)
+        || viewers.any(|viewer| kubernetes_namespace_of(&viewer) == Some(namespace))
+}
+
+/// Returns false if the `ConfigMap` `name` in `namespace` belongs to someone else.
 async fn write_copy(
-    api: &Api<ConfigMap>,
+    namespace: &str,
     object: &ConfigNamespace,
     name: &str,
     pem: &str,
     context: &Context,
 ) -> kube::Result<bool> {
+    for _ in 1..MAX_ATTEMPTS {
+        match try_write_copy(namespace, object, name, pem, context).await {
+            Err(kube::Error::Api(status)) if status.code == 409 => {}
+            written => return written,
+        }
+    }
+    try_write_copy(namespace, object, name, pem, context).await
+}
+
+async fn try_write_copy(
+    namespace: &str,
+    object: &ConfigNamespace,
+    name: &str,
+    pem: &str,
+    context: &Context,
+) -> kube::Result<bool> {
+    let api = context.namespaced_api::<ConfigMap>(namespace);
     let existing = api.get_opt(name).await?;
     let is_in_use = |cluster: &str| {
-        let is_user = |other: &ConfigNamespace| {
-            other.metadata.namespace == object.metadata.namespace && cluster_of(other) == cluster
-        };
-        context.stores().namespaces.find(is_user).is_some()
+        let is_user = |other: &ConfigNamespace| cluster_of(other) == cluster && needs_copy_in(other, namespace);
+        // Pods may still mount an unused copy, so only an object beside it may take it over.
+        object.metadata.namespace.as_deref() != Some(namespace) || context.stores().namespaces.find(is_user).is_some()
     };
     let Some(desired) = plan_copy(object, name, pem, existing.as_ref(), is_in_use) else {
         return Ok(false);

@@ -1,6 +1,7 @@
 //! The sync step, which follows the declaration: reads the namespace's live status from the cluster, relays governance
 //! reviews, and writes the projected `ConfigMap`s, the webhook secrets and the cluster's CA.
 
+use confman_api::access::Role;
 use confman_api::client::OperatorClient;
 use confman_api::projection::{NamespaceStatus, PendingGovernance};
 use confman_api::publish_request::PublishRequestView;
@@ -149,7 +150,10 @@ pub(super) async fn sync_namespace(
     } else {
         webhook::sync_webhook_secrets(object, &live.failing_webhooks, context).await?
     };
-    let (connection, ca_failure) = Box::pin(connection::sync(object, observed.offer.as_ref(), context)).await?;
+    let accepted = namespaces.iter().find(|declared| declared.path == path);
+    let viewers = accepted.and_then(|declared| declared.settings.governance.roles.get(&Role::Viewer));
+    let connecting = connection::sync(object, viewers, observed.offer.as_ref(), context);
+    let (connection, ca_failure) = Box::pin(connecting).await?;
     let delivery_report = object.status.as_ref().and_then(delivery::namespace_report);
     Ok(SyncResult {
         is_spec_in_effect,
