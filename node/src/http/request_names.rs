@@ -1,7 +1,10 @@
 //! Calls requests by their names in the messages of a response. The state machine words its refusals and stored texts
 //! with IDs, which are unique and replay alike.
 
-use confman_api::names::is_uid;
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_api::names::{is_uid, object_name};
+use confman_core::audit::AuditEvent;
 use confman_core::ids::RequestId;
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
@@ -20,6 +23,27 @@ pub(super) fn name_readable(view: &SnapshotView<'_>, caller: &AuthenticatedCalle
 
 pub(super) fn name_all(view: &SnapshotView<'_>, message: &str) -> String {
     name_if(view, message, |_| true)
+}
+
+/// Returns the names of those requests of `events` that have an object, and that `caller` may read.
+pub(super) fn of_events(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    events: &[AuditEvent],
+) -> BTreeMap<RequestId, String> {
+    let workflows = events.iter().filter_map(|event| event.workflow.as_ref());
+    let ids: BTreeSet<_> = workflows.map(|workflow| &workflow.request_id).collect();
+    let mut names = BTreeMap::new();
+    for id in ids {
+        if is_uid(id.as_str())
+            && let Ok(Some(request)) = view.request(id)
+            && may_read_request(view, caller, &request)
+            && let Some(name) = object_name(&request)
+        {
+            names.insert(id.clone(), name);
+        }
+    }
+    names
 }
 
 /// A request that cannot be read keeps its ID, which works as well.

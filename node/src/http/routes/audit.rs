@@ -6,6 +6,7 @@ pub(super) mod filter;
 pub(super) mod values;
 pub mod verify;
 
+use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use axum::body::Body;
@@ -16,7 +17,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::audit::{AuditDetail, AuditEvent};
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::log_time::TimeResets;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ScanOrder};
 use http::{HeaderName, HeaderValue, Response};
@@ -28,6 +29,7 @@ use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::released_clients::hide_audit_members;
+use crate::http::request_names;
 use crate::http::response::{listing, reply};
 
 const CLUSTER_ID_HEADER: HeaderName = HeaderName::from_static("confman-cluster-id");
@@ -80,6 +82,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         };
         export::export(app, scope).await?
     } else {
+        let caller = ctx.authenticated()?.clone();
         let page = app.read_blocking(move |view| {
             let resets = view.time_resets();
             let is_inherited = inherited_by(view.namespaces(), &namespace, &resets);
@@ -101,11 +104,13 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                     }
                 }
             });
-            failed.map_or(page, Err)
+            let page = failed.map_or(page, Err)?;
+            let names = with_detail.then(|| request_names::of_events(view, &caller, &page.items));
+            Ok((page, names))
         });
-        let mut page = page.await?;
+        let (mut page, names) = page.await?;
         hide_audit_members(ctx.headers(), &mut page.items);
-        let detail_of = |event: &AuditEvent| with_detail.then(|| event.detail());
+        let detail_of = |event: &AuditEvent| names.as_ref().map(|names| detail_with_name(event, names));
         let json = if with_values {
             let page = values::add_to_page(app, ctx.authenticated()?.clone(), page).await?;
             let items = page.items.into_iter().map(|loaded| PageItem {
@@ -128,6 +133,14 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         response.headers_mut().insert(CLUSTER_ID_HEADER, id);
     }
     Ok(response)
+}
+
+fn detail_with_name(event: &AuditEvent, names: &BTreeMap<RequestId, String>) -> AuditDetail {
+    let mut detail = event.detail();
+    if let Some(workflow) = &event.workflow {
+        detail.request_name = names.get(&workflow.request_id).cloned();
+    }
+    detail
 }
 
 fn parse_after(ctx: &RequestContext, order: ScanOrder, is_export: bool) -> Result<Option<AuditPosition>, Problem> {
