@@ -20,6 +20,7 @@ use crate::publish_request::{RefusedReview, Review};
 use crate::requests::Requests;
 use crate::rollout::Prometheus;
 use crate::schema;
+use crate::summary::StatusSummary;
 use crate::tls::{SecretRef, Tls};
 use crate::workflow::{HistoryRetention, Workflow};
 
@@ -53,8 +54,8 @@ use crate::workflow::{HistoryRetention, Workflow};
         .message("spec.storage.size: volumes cannot shrink"),
     validation = immutable_after_bootstrap("storage.storageClassName")
         .message("spec.storage.storageClassName is immutable after bootstrap: back the cluster up, and restore it into a new one"),
-    printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].status"}"#,
-    printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason"}"#,
+    printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.summary.ready"}"#,
+    printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.summary.reason"}"#,
     printcolumn = r#"{"name":"Nodes","type":"integer","jsonPath":".spec.replicas"}"#,
     printcolumn = r#"{"name":"Ready nodes","type":"integer","jsonPath":".status.readyReplicas"}"#,
     printcolumn = r#"{"name":"Leader","type":"string","jsonPath":".status.leader"}"#,
@@ -336,6 +337,9 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
+    /// What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<StatusSummary>,
     /// The replicated cluster version, which enables new features once every node supports them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_version: Option<i32>,
@@ -356,6 +360,10 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub members: Vec<Member>,
+    /// Time of the newest backup that a node has reported.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub last_backup_time: Option<String>,
     /// Number of ready pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready_replicas: Option<i32>,

@@ -13,6 +13,7 @@ use crate::review_rules::PullRequestStatus;
 use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::terms::{Terms, with_terms};
+use crate::summary::StatusSummary;
 use crate::validation::byte_limit;
 
 with_terms! {
@@ -29,8 +30,8 @@ with_terms! {
         shortname = "cset",
         category = "confman",
         printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
-        printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].status"}"#,
-        printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason"}"#,
+        printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.summary.ready"}"#,
+        printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.summary.reason"}"#,
         printcolumn = r#"{"name":"Request","type":"string","jsonPath":".status.request"}"#,
         printcolumn = r#"{"name":"Edited by","type":"string","jsonPath":".spec.edit.requestedBy.username","priority":1}"#,
         printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
@@ -45,8 +46,7 @@ with_terms! {
         /// The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
         #[garde(dive)]
         pub namespace_ref: NamespaceRef,
-        /// Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together, and before
-        /// cluster version 6 at most 128 KiB per value.
+        /// Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         #[schemars(schema_with = "schema::any_object")]
         pub values: BTreeMap<String, serde_json::Value>,
@@ -114,6 +114,9 @@ pub struct ConfigSetStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
+    /// What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<StatusSummary>,
     /// Name of the `PublishRequest` for the last edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,

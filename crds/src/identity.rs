@@ -38,8 +38,7 @@ pub struct Identity {
     #[garde(dive)]
     pub humans: Option<Humans>,
     /// Which Kubernetes groups Confman considers, as up to 64 patterns such as `group:payments-*`; `*` matches any
-    /// text. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. Default: all
-    /// but `system:*`.
+    /// text. A user in more than 200 matching groups cannot submit or review. Default: all but `system:*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(inner(regex(pattern = r"^group:")))]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 256)))]
@@ -52,7 +51,7 @@ pub struct Identity {
     #[serde(default)]
     pub anonymous_reads: bool,
     /// The Git hosts that `workflow.pullRequests` can name: at most 8. A forge is trusted to say who approved a pull
-    /// request. Needs cluster version 3.
+    /// request.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[garde(length(max = 8), dive)]
@@ -84,13 +83,13 @@ pub struct Forge {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub groups: BTreeMap<String, Vec<String>>,
-    /// Up to 64 names of accounts that are never people, even with an alias, such as `renovate`. Needs cluster version 4.
+    /// Up to 64 names of accounts that are never people, even with an alias, such as `renovate`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 64)))]
     pub bots: Vec<String>,
     /// Map of up to 64 teams to groups, such as `acme/platform: group:platform`. A team's members count as people
     /// without an alias, and have the group's roles when they review a pull request. This trusts whoever maintains the
-    /// team. Needs cluster version 4.
+    /// team.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub teams: BTreeMap<String, String>,
@@ -114,8 +113,7 @@ pub enum ForgeKind {
 }
 
 /// The platform that authenticates Kubernetes users, which decides the names that count as people; see
-/// `docs/security/platforms.md`. Clusters created by version 0.1 keep their legacy rules until this is set.
-/// Default: `Generic`.
+/// `docs/security/platforms.md`. A cluster that reports `LegacyRules` keeps them until this is set. Default: `Generic`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum IdentityPreset {
     /// Every user name counts as a person, except known machine accounts and bare IDs.

@@ -48,6 +48,7 @@ mod review_rules;
 mod rollout;
 mod rollout_status;
 mod schema;
+mod summary;
 mod terms;
 mod tls;
 mod validation;
@@ -92,6 +93,7 @@ pub use rollout_status::{
     ProjectionProblem, ReadyPods, RestartStatus, RolloutStatus, SparedPods, StageStatus, Symptoms, UntestedChanges,
     UntestedUndo, WatchProgress, WorkloadStatus,
 };
+pub use summary::StatusSummary;
 pub use terms::Terms;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;

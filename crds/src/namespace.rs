@@ -16,6 +16,7 @@ use crate::reader_rollout::ReaderRollout;
 use crate::rollout::Watch;
 use crate::rollout_status::{RolloutStatus, WatchProgress};
 use crate::schema;
+use crate::summary::StatusSummary;
 use crate::validation::check_object_name;
 use crate::webhook::Webhook;
 use crate::workflow::{Freeze, HistoryRetention, Schema, Workflow};
@@ -32,8 +33,8 @@ use crate::workflow::{Freeze, HistoryRetention, Schema, Workflow};
     shortname = "cns",
     category = "confman",
     printcolumn = r#"{"name":"Path","type":"string","jsonPath":".spec.path"}"#,
-    printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].status"}"#,
-    printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason"}"#,
+    printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.summary.ready"}"#,
+    printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.summary.reason"}"#,
     printcolumn = r#"{"name":"Approvers","type":"integer","jsonPath":".spec.workflow.minApprovers"}"#,
     printcolumn = r#"{"name":"Keys","type":"integer","jsonPath":".status.keys"}"#,
     printcolumn = r#"{"name":"Pending","type":"integer","jsonPath":".status.pendingRequests"}"#,
@@ -117,7 +118,7 @@ pub struct ConfigNamespaceSpec {
     #[garde(dive)]
     pub watch: Option<Watch>,
     /// Delivers each change in stages to applications that read over HTTP or at start-up, in place of `watch`; see
-    /// `docs/guides/rollouts.md`. Needs cluster version 4. Default: all of them get a change at once.
+    /// `docs/guides/rollouts.md`. Default: all of them get a change at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub rollout: Option<ReaderRollout>,
@@ -127,9 +128,9 @@ fn default_inherit() -> bool {
     true
 }
 
-/// What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
-/// config namespace if it is empty and deleting it needs no approval. Published values are never deleted. Default:
-/// `Retain`.
+/// What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
+/// namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
+/// namespace that stays keeps its roles. Default: `Retain`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeletionPolicy {
     /// Delete nothing.
@@ -194,6 +195,9 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
+    /// What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<StatusSummary>,
     /// ID of the cluster in which the namespace was created. A recreated cluster has a different ID and does not
     /// contain the namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -51,7 +51,7 @@ pub struct Projection {
     #[garde(dive)]
     pub rollout: Option<Rollout>,
     /// Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
-    /// `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+    /// `docs/reference/deploys.md`. Turning it on loosens governance. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accept_deploys: Option<bool>,
 }

@@ -12,6 +12,7 @@ use crate::review_rules::PullRequestStatus;
 use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::terms::{Terms, with_terms};
+use crate::summary::StatusSummary;
 use crate::validation::{byte_limit, check_object_name};
 
 with_terms! {
@@ -29,21 +30,21 @@ with_terms! {
         category = "confman",
         printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
         printcolumn = r#"{"name":"Key","type":"string","jsonPath":".spec.key"}"#,
-        printcolumn = r#"{"name":"State","type":"string","jsonPath":".status.state"}"#,
+        printcolumn = r#"{"name":"State","type":"string","jsonPath":".status.summary.state"}"#,
         printcolumn = r#"{"name":"Approvals","type":"integer","jsonPath":".status.countedApprovals"}"#,
         printcolumn = r#"{"name":"Needed","type":"integer","jsonPath":".status.requiredApprovals"}"#,
         printcolumn = r#"{"name":"Version","type":"integer","jsonPath":".status.publishedVersion"}"#,
         printcolumn = r#"{"name":"Requested by","type":"string","jsonPath":".spec.requestedBy.username"}"#,
-        printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.conditions[?(@.type==\"Ready\")].reason","priority":1}"#,
+        printcolumn = r#"{"name":"Reason","type":"string","jsonPath":".status.summary.reason"}"#,
         printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
         printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
     )]
     #[serde(rename_all = "camelCase")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self == oldSelf", "message": "spec is immutable: what people review must not change; make a new request, or keep the value in a ConfigSet"},
-        {"rule": "has(self.changes) ? !has(self.key) && !has(self.operation) && !has(self.expectedVersion) : has(self.key) && has(self.operation)",
-         "message": "give either key and operation, or changes"},
-        {"rule": "[has(self.text), has(self.json), has(self.binary), has(self.secretRef), has(self.draft)].filter(given, given).size() <= (has(self.operation) && self.operation == 'Put' ? 1 : 0)",
+        {"rule": "has(self.changes) ? !has(self.key) && !has(self.operation) && !has(self.expectedVersion) : has(self.key)",
+         "message": "give either key or changes"},
+        {"rule": "[has(self.text), has(self.json), has(self.binary), has(self.secretRef), has(self.draft)].filter(given, given).size() <= (has(self.key) && (!has(self.operation) || self.operation == 'Put') ? 1 : 0)",
          "message": "operation Put takes exactly one of value, json, text, binary, secretRef and draft; Delete and Rollback take none of them"},
         {"rule": "has(self.toVersion) == (has(self.operation) && self.operation == 'Rollback')",
          "message": "toVersion is the version that operation Rollback goes back to; no other operation has one"}
@@ -57,7 +58,7 @@ with_terms! {
         #[serde(default, skip_serializing_if = "String::is_empty")]
         #[garde(length(chars, max = 253))]
         pub key: String,
-        /// `Put` a new value, `Delete` the key, or `Rollback` to an earlier version.
+        /// `Put` a new value, `Delete` the key, or `Rollback` to an earlier version. Default: `Put`.
         #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
         #[serde(default, skip_serializing_if = "String::is_empty")]
         pub operation: String,
@@ -65,15 +66,15 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(schema_with = "schema::any_json")]
         pub value: Option<serde_json::Value>,
-        /// The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.
+        /// The value as JSON text, kept exactly as written: at most 1 MiB.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(length(chars, min = 1, max = 1_048_576))]
         pub json: Option<String>,
-        /// The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.
+        /// The value as a string: at most 1 MiB.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(length(chars, max = 1_048_576))]
         pub text: Option<String>,
-        /// The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.
+        /// The value as bytes in base64: at most 1 MiB decoded.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(length(chars, max = 1_398_104))]
         pub binary: Option<String>,
@@ -90,13 +91,13 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(range(min = 1))]
         pub to_version: Option<i64>,
-        /// The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
-        /// the version that deleted the key. Default: the live version at submission.
+        /// The live version that the change is based on; 0 if the key must not exist. It can also be the version that
+        /// deleted the key. Default: the live version at submission.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(range(min = 0))]
         pub expected_version: Option<i64>,
-        /// The content revision that the config namespace must still have: a later change of any of its keys supersedes the
-        /// request. `kubectl confman restore` sets it. Needs cluster version 3. Default: only the request's keys are checked.
+        /// The content revision that the config namespace must still have: a later change of any of its keys supersedes
+        /// the request. `kubectl confman restore` sets it. Default: only the request's keys are checked.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(range(min = 0))]
         pub expected_revision: Option<i64>,
@@ -110,12 +111,12 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(adapt(byte_limit), length(bytes, max = 2048))]
         pub reason: Option<String>,
-        /// ID of the unpublished request of which this is the next revision: the UID of its object. If it is open, it is
-        /// withdrawn. `kubectl confman amend` sets it. Needs cluster version 4.
+        /// ID of the unpublished request of which this is the next revision: the UID of its object. If it is open, it
+        /// is withdrawn. `kubectl confman amend` sets it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(length(chars, min = 1, max = 64))]
         pub amends: Option<String>,
-        /// ID of the published request that this one takes back. `kubectl confman revert` sets it. Needs cluster version 7.
+        /// ID of the published request that this one takes back. `kubectl confman revert` sets it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(length(chars, min = 1, max = 64))]
         pub reverts: Option<String>,
@@ -181,15 +182,15 @@ pub struct KeyChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::any_json")]
     pub value: Option<serde_json::Value>,
-    /// The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.
+    /// The value as JSON text, kept exactly as written: at most 1 MiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 1_048_576))]
     pub json: Option<String>,
-    /// The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.
+    /// The value as a string: at most 1 MiB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 1_048_576))]
     pub text: Option<String>,
-    /// The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.
+    /// The value as bytes in base64: at most 1 MiB decoded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 1_398_104))]
     pub binary: Option<String>,
@@ -206,8 +207,8 @@ pub struct KeyChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1))]
     pub to_version: Option<i64>,
-    /// The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
-    /// the version that deleted the key. Default: the live version at submission.
+    /// The live version that the change is based on; 0 if the key must not exist. It can also be the version that
+    /// deleted the key. Default: the live version at submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0))]
     pub expected_version: Option<i64>,
@@ -288,7 +289,7 @@ pub struct RequestedBy {
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "!has(oldSelf.reviews) || (has(self.reviews) && oldSelf.reviews.all(o, self.reviews.exists(n, n.reviewer == o.reviewer)))",
-     "message": "a review cannot be removed"},
+     "message": "a review cannot be removed; with kubectl apply, each reviewer needs a --field-manager of their own"},
     {"rule": "!has(oldSelf.state) || !(oldSelf.state in ['Published', 'Rejected', 'Withdrawn', 'Superseded']) || !has(oldSelf.reviews) || (has(self.reviews) && (self.reviews == oldSelf.reviews || (has(oldSelf.undoUntil) && !has(oldSelf.undone) && self.reviews.all(n, n.decision == 'Undo' || n in oldSelf.reviews))))",
      "message": "the request is decided; its reviews stay as they are, except for an Undo within its undo window"}
 ]))]
@@ -301,6 +302,9 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
+    /// What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<StatusSummary>,
     /// `PendingReview`, `Approved`, `Published`, `Rejected`, `Withdrawn` or `Superseded`. Unset until the nodes accept
     /// the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -465,6 +469,9 @@ pub struct Warning {
 /// One person's review.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
+// Server-side apply must replace the whole entry. A merge would keep the comment of an earlier review, and its stamp,
+// so that repeating a review would do nothing.
+#[schemars(extend("x-kubernetes-map-type" = "atomic"))]
 #[garde(allow_unvalidated)]
 pub struct Review {
     /// The reviewer's own Kubernetes user name.

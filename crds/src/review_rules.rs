@@ -18,8 +18,8 @@ pub struct ApproverRule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 16))]
     pub count: Option<i32>,
-    /// Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
-    /// role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
+    /// Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only
+    /// the role `viewer`, and never count towards `minApprovers`. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[garde(skip)]
     pub machines: bool,
@@ -36,8 +36,8 @@ pub struct PullRequestSource {
     #[garde(length(chars, min = 3, max = 256))]
     pub repository: String,
     /// The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-    /// could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
-    /// verify a pull request.
+    /// could take after a rename or deletion. Default: the ID that the nodes find when they first verify a pull
+    /// request.
     #[serde(default, skip_serializing_if = "is_zero")]
     #[garde(range(min = 0))]
     pub repository_id: i64,
@@ -54,7 +54,7 @@ pub struct PullRequestSource {
     pub config_set: Option<String>,
     /// Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
     /// Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
-    /// `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+    /// `ConfigSet`'s spec. Excludes `configSet`. Default: `files` are manifests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 256))]
     pub values_path: Option<String>,

@@ -47,7 +47,7 @@ pub(crate) fn any_json(_: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "x-kubernetes-preserve-unknown-fields": true,
         "nullable": true,
-        "description": "Any JSON value of at most 1 MiB (128 KiB before cluster version 6) and 32 levels, as the API server stored it. Numbers that must be exact belong into `json`."
+        "description": "Any JSON value of at most 1 MiB and 32 levels, as the API server stored it. Numbers that must be exact belong into `json`."
     })
 }
 

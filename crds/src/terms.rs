@@ -67,14 +67,14 @@ macro_rules! with_terms {
 
             #[cfg_attr(not($edit),
                 doc = "Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers",
-                doc = "could lift. Needs cluster version 4. Default: false.")]
+                doc = "could lift. Default: false.")]
             #[cfg_attr($edit, doc = "`spec.urgent` at the time of the edit.")]
             #[serde(default, skip_serializing_if = "std::ops::Not::not")]
             pub urgent: bool,
 
             #[cfg_attr(not($edit),
                 doc = "Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest",
-                doc = "activation. Needs cluster version 4. Default: never, or `1h` with `standby`.")]
+                doc = "activation. Default: never, or `1h` with `standby`.")]
             #[cfg_attr($edit, doc = "`spec.expiresAfter` at the time of the edit.")]
             #[cfg_attr(not($edit), schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32)))]
             #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -82,7 +82,7 @@ macro_rules! with_terms {
 
             #[cfg_attr(not($edit),
                 doc = "Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer",
-                doc = "can then activate it alone with `kubectl confman activate`. Needs cluster version 4.")]
+                doc = "can then activate it alone with `kubectl confman activate`.")]
             #[cfg_attr($edit, doc = "`spec.standby` at the time of the edit.")]
             #[cfg_attr(not($edit), schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"), length(max = 63)))]
             #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -42,8 +42,8 @@ pub struct Webhook {
         "additionalProperties" = {"type": "string", "minLength": 1, "maxLength": 1024}
     ))]
     pub headers: BTreeMap<String, String>,
-    /// Whether messages about requests include old and new values; secrets are never included. Needs cluster version 3.
-    /// Default: true in a cluster created at cluster version 3 or later, false in an upgraded one.
+    /// Whether messages about requests include old and new values; secrets are never included. Default: the cluster's
+    /// default, which is true in a new cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<bool>,
 }
@@ -88,6 +88,6 @@ pub enum WebhookEvent {
     RolledBack,
     /// A value is older than its schema allows, and should be rotated.
     RotationDue,
-    /// A request got a comment. Needs cluster version 3.
+    /// A request got a comment.
     Commented,
 }

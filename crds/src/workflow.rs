@@ -53,23 +53,22 @@ pub struct Workflow {
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
     pub max_undo_window: Option<String>,
     /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-    /// binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-    /// in a cluster created at cluster version 3 or later, and false in an upgraded one.
+    /// binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
+    /// is true in a new cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
     /// Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
     /// within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
-    /// approval. Needs cluster version 4. Default: inherited, else false.
+    /// approval. Default: inherited, else false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auto_undo: Option<bool>,
     /// Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
-    /// including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
+    /// including those of ancestors. Removing or weakening one needs approval.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 32), dive)]
     pub approvers: Vec<ApproverRule>,
     /// Counts the approvals of the merged pull requests behind a change, which the nodes verify with the forge. Not
-    /// inherited. Setting or changing it needs approval. Needs cluster version 3. Default: only approvals in Confman
-    /// count.
+    /// inherited. Setting or changing it needs approval. Default: only approvals in Confman count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub pull_requests: Option<PullRequestSource>,
@@ -225,12 +224,12 @@ pub enum PublishMode {
     Manual,
 }
 
-/// Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
-/// approval. Default: inherited, else `reviewed`.
+/// Whether a rollback needs approval. `instant`: a publisher or admin rolls one key back without approval. `reviewed`:
+/// it needs approval. Default: inherited, else `reviewed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum RollbackMode {
-    /// A reviewer can roll back immediately, without review.
+    /// A publisher or admin rolls one key back without approval.
     Instant,
     /// A rollback needs an approved publish request.
     Reviewed,
@@ -323,7 +322,7 @@ pub struct HistoryRetention {
     pub days: i32,
     /// Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
     /// requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-    /// Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+    /// Default: false, which applies the limits only when a key is published.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[garde(skip)]
     pub all_copies: bool,

@@ -44,7 +44,7 @@ spec:
     - expression: >-
         [has(object.spec.value), has(object.spec.json), has(object.spec.text), has(object.spec.binary), has(object.spec.secretRef),
         has(object.spec.draft)]
-        .filter(given, given).size() == (has(object.spec.operation) && object.spec.operation == 'Put' ? 1 : 0)
+        .filter(given, given).size() == (has(object.spec.key) && object.spec.?operation.orValue('Put') == 'Put' ? 1 : 0)
       message: "spec: operation Put takes exactly one of value, json, text, binary, secretRef and draft; Delete and Rollback take none of them"
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -317,7 +317,7 @@ spec:
         variables.before.all(o, variables.reviews.exists(r, r.reviewer == o.reviewer)
         || o.reviewedDigest != oldObject.?status.?governance.?digest.orValue(''))
       reason: Forbidden
-      message: "a review of a pending change cannot be removed"
+      message: "a review of a pending change cannot be removed; with kubectl apply, each reviewer needs a --field-manager of their own"
     - expression: >-
         variables.right.check('manage').allowed()
         || (variables.now.all(k, k == 'reviews' || (k in variables.was && variables.was[k] == variables.now[k]))

@@ -151,12 +151,10 @@ pub(crate) fn format_target(namespace: &str, object: &PublishRequest) -> String 
 
 /// Lists the distinct operations in `spec`, separated by commas.
 pub(crate) fn format_operations(spec: &PublishRequestSpec) -> String {
-    let named = spec.changes.iter().map(|change| match change.operation.as_str() {
-        "" => "Put",
-        other => other,
-    });
-    let own = Some(spec.operation.as_str()).filter(|own| !own.is_empty());
-    comma_separated(named.chain(own).collect::<BTreeSet<_>>())
+    let own = spec.changes.is_empty().then_some(spec.operation.as_str());
+    let written = spec.changes.iter().map(|change| change.operation.as_str()).chain(own);
+    let operations = written.map(|name| if name.is_empty() { "Put" } else { name });
+    comma_separated(operations.collect::<BTreeSet<_>>())
 }
 
 /// Returns the message of the `Outdated` condition, which warns that another change was published after this request

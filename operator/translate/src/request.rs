@@ -30,7 +30,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
     } else if single_change == ChangeSpec::default() {
         convert_key_changes(&spec.changes)?
     } else {
-        let detail = "give either key and operation, or changes";
+        let detail = "give either key or changes";
         return Err(FieldError::new("spec.changes", detail));
     };
     let changes = RequestSpec::from_changes(spec.namespace_ref.name.clone(), changes);
