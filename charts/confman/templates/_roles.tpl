@@ -8,6 +8,16 @@
   verbs: [patch]
 {{- end }}
 
+{{/*
+Lets `kubectl describe` and `kubectl events` show Events. Only in the core API group: the built-in admin does not hold
+events.k8s.io in every Kubernetes version, and could then not bind confman-view.
+*/}}
+{{- define "confman.eventRules" -}}
+- apiGroups: [""]
+  resources: [events]
+  verbs: [get, list, watch]
+{{- end }}
+
 {{- define "confman.listWorkloads" -}}
 # A ConfigMap that a workload uses is not deleted with its projection.
 - apiGroups: [apps]

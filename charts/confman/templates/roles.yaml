@@ -12,6 +12,7 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters, confignamespaces, configsets, publishrequests]
     verbs: [get, list, watch]
+  {{- include "confman.eventRules" . | nindent 2 }}
   {{- include "confman.loginRules" . | nindent 2 }}
 ---
 # confman-view without logging in, so that the built-in view stays read-only.
@@ -55,6 +56,7 @@ rules:
   - apiGroups: [confman.io]
     resources: [publishrequests/status]
     verbs: [get, patch]
+  {{- include "confman.eventRules" . | nindent 2 }}
   {{- include "confman.loginRules" . | nindent 2 }}
 ---
 # Reviews changes of others. Bind it with resourceNames of your own for single config namespaces.
@@ -74,6 +76,7 @@ rules:
   - apiGroups: [confman.io]
     resources: [confignamespaces]
     verbs: [get, list, watch, approve]
+  {{- include "confman.eventRules" . | nindent 2 }}
   {{- include "confman.loginRules" . | nindent 2 }}
 ---
 # Declares config namespaces, their roles and their workflow. Who can log in to a cluster is governed too: changing that takes
@@ -95,6 +98,7 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters]
     verbs: [get, list, watch, govern]
+  {{- include "confman.eventRules" . | nindent 2 }}
   {{- include "confman.loginRules" . | nindent 2 }}
 ---
 # Makes and removes clusters, and chooses the image that their nodes run: that is control over them.
@@ -111,6 +115,7 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters/scale]
     verbs: [get, update, patch]
+  {{- include "confman.eventRules" . | nindent 2 }}
   {{- include "confman.loginRules" . | nindent 2 }}
 ---
 # Lets `kubectl confman` port-forward to the nodes; bind it in the cluster's Kubernetes namespace. The operator grants the same to
