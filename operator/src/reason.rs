@@ -35,7 +35,7 @@ pub(crate) enum Reason {
     RolloutBlocked, RolloutFailed, Replaced, Undone,
     // Rejections by the nodes that the operator acts on.
     NewerClusterVersion, NotDelegated, RolloutRefused, StaleGovernanceStamp, StampKeyExpired, UnknownStampKey,
-    ValidationFailed,
+    ValidationFailed, PlainSecretInObject, LooseningNeedsApproval,
     /// An unknown code, from a node or a stored status. Only parsing creates this variant, so it never duplicates a
     /// named one.
     #[strum(default)]

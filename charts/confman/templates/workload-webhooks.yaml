@@ -152,7 +152,7 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
-  # Warns whoever deletes a ConfigNamespace during a rollout.
+  # Warns whoever deletes a ConfigNamespace of what stays: its roles, and a change that is being rolled out.
   - name: deletion-warnings.confman.io
     admissionReviewVersions: [v1]
     clientConfig:
@@ -167,9 +167,6 @@ webhooks:
         resources: [confignamespaces]
         operations: [DELETE]
         scope: Namespaced
-    matchConditions:
-      - name: has-unfinished-changes
-        expression: "oldObject.?status.?watchProgress.?rollout.?changes.hasValue()"
     failurePolicy: Ignore
     matchPolicy: Equivalent
     sideEffects: None

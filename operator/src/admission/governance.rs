@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use confman_api::canonical_json::canonical_json;
 use confman_api::digest::Digest;
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::internal::Decision;
 use confman_api::principal::Principal;
 use confman_api::stamp::{GovernanceStatement, ReviewStatement, Signed};
@@ -27,6 +27,8 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for an object that has never had a status, whose operator may not run yet.
 const FIRST_STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// A review that is applied again within this many milliseconds is the same review.
+const RESEND_WINDOW_MS: u64 = 3000;
 
 pub(super) struct GovernanceWrite<'a, K> {
     pub(super) new: &'a ObjectMeta,
@@ -189,6 +191,10 @@ pub(super) async fn stamp_reviews(
         if previous == Some(review) {
             continue;
         }
+        if let Some(kept) = keep_stamp_if_resent(request, index, review, previous) {
+            patch.push(kept);
+            continue;
+        }
         let pending = update
             .pending
             .ok_or_else(|| Denial::conflict("status.reviews: no governance change is pending review"))?;
@@ -226,6 +232,24 @@ pub(super) async fn stamp_reviews(
         patch.push(stamp_review(admission, request, index, statement)?);
     }
     Ok(patch)
+}
+
+/// Returns the patch that keeps the stored stamp, if `review` only resends `previous`. `kubectl apply --server-side`
+/// sends its patch twice to an object that client-side apply has created, and the operator may be relaying the first.
+pub(super) fn keep_stamp_if_resent(
+    request: &AdmissionRequest<'_>,
+    index: usize,
+    review: &Review,
+    previous: Option<&Review>,
+) -> Option<PatchOp> {
+    let mut unstamped = previous?.clone();
+    let stamp = unstamped.stamp.take()?;
+    let stamped_at = Timestamp::parse(&stamp.time).ok()?;
+    let is_recent = super::signer::now().as_millis().abs_diff(stamped_at.as_millis()) < RESEND_WINDOW_MS;
+    // The plugin names no field manager, and sends each review once.
+    let may_resend = request.field_manager().is_some() && review.reviewer == request.user_info.username;
+    let is_resent = may_resend && is_recent && unstamped == *review;
+    is_resent.then(|| PatchOp::set(format!("/status/reviews/{index}/stamp"), json!(stamp)))
 }
 
 /// Denies a review that a node would reject, so that the reviewer gets an immediate, clear error.

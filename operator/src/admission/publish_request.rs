@@ -12,7 +12,7 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use super::config_set::check_matches_latest_edit;
-use super::governance::{check_reviewer, parse_reviewed_digest, stamp_review};
+use super::governance::{check_reviewer, keep_stamp_if_resent, parse_reviewed_digest, stamp_review};
 use super::review::{
     AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo, check_object_depth, parse, require_object, validate,
 };
@@ -129,6 +129,10 @@ pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<
         let mut old_reviews = old.status.reviews.iter();
         let previous = old_reviews.find(|previous| previous.reviewer == review.reviewer);
         if previous == Some(review) {
+            continue;
+        }
+        if let Some(kept) = keep_stamp_if_resent(request, index, review, previous) {
+            patch.push(kept);
             continue;
         }
         let decision = check_review(admission, request, &old, review, previous).await?;

@@ -120,6 +120,7 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
         delivery::add_to_set_status(&mut new, &observed.set, current, client.as_ref(), context).await?;
     }
     let poll = delivery::add_succeeded(&mut new, old, reach.as_ref(), client.as_ref()).await;
+    new.summary = conditions::summarise(&new.conditions);
     let api = context.namespaced_api::<ConfigSetSummary>(&summary.namespace().unwrap_or_default());
     patch::patch_status(&api, summary, old, &new).await?;
     if let Some(event) = status::status_event(old, &new) {

@@ -5,8 +5,9 @@ use confman_api::client::OperatorClient;
 use confman_api::internal::{Decision, ReviewRequest, ReviewSource};
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
-use confman_crds::{RefusedReview, Review};
+use confman_crds::{ConfmanCluster, RESUBMIT_ANNOTATION, RefusedReview, Review};
 use confman_translate as translate;
+use confman_translate::cluster_roles::CLUSTER_ADMIN_ROLE;
 use kube::{Resource, ResourceExt as _};
 
 pub use crate::compat::in_controllers_governance::*;
@@ -20,7 +21,21 @@ use crate::runtime::signing::StampSigner;
 
 /// Returns a hint with the command by which a user with the `govern` verb gets the object stamped again.
 pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
-    format!("To have it stamped in your name: {}", restamp_command(object))
+    let (access, command) = (cluster_access_hint(object), restamp_command(object));
+    format!("{access}To have it stamped in your name: {command}")
+}
+
+/// The chart does not let root admins edit the `ConfmanCluster`, since whoever chooses its image controls it alone.
+fn cluster_access_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
+    if K::kind(&()) != ConfmanCluster::kind(&()) {
+        return String::new();
+    }
+    let namespace = object.namespace().unwrap_or_default();
+    let bind = translate::kubectl::bind_role_command(&namespace, CLUSTER_ADMIN_ROLE, &Principal::user("ADMIN"));
+    format!(
+        "If no root admin may edit this object, a Kubernetes cluster admin lets one with `{bind}`, and deletes that \
+         RoleBinding afterwards. "
+    )
 }
 
 fn restamp_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
@@ -37,6 +52,22 @@ pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     )
 }
 
+/// Says how to approve the pending governance change of `object`, with the plugin and without it.
+pub(super) fn approve_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
+    format!(
+        "apply a review of that digest to status.reviews (docs/resources/publish-request.md#reviewing), or run {}",
+        approve_command(object)
+    )
+}
+
+/// Returns the commands that submit the `ConfigSet` `name` again, with the plugin and without it.
+pub(super) fn resubmit_commands(namespace: &str, name: &str) -> String {
+    format!(
+        "kubectl -n {namespace} annotate configset {name} {RESUBMIT_ANNOTATION}=$(date +%s) --overwrite, or \
+         kubectl confman -n {namespace} resubmit {name}"
+    )
+}
+
 /// Appends how to resume to the message of a rejection that applying the manifest again cannot fix.
 pub(crate) fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, mut cause: Cause) -> Cause {
     if matches!(
@@ -44,17 +75,25 @@ pub(crate) fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, mut c
         Reason::InvalidStamp | Reason::StaleGovernanceStamp | Reason::UnknownStampKey | Reason::StampKeyExpired
     ) {
         cause.message = format!("{}. {}", cause.message, restamp_hint(object));
+    } else if cause.reason == Reason::LooseningNeedsApproval {
+        let hint = restamp_hint(object);
+        cause.message = format!(
+            "{}. After a rejection, apply the previous spec, or ask again with a new stamp. {hint}",
+            cause.message
+        );
     } else if cause.reason == Reason::Forbidden {
         cause.message = format!(
-            "{}. The spec stays in that user's name even if an admin applies it again. To resume, an admin of that path \
-             or a root admin, with the ClusterRole confman-governor here, must read the spec and run: {}",
+            "{}. The spec stays in that user's name even if an admin applies it again. {}To resume, an admin of that \
+             path or a root admin, with the ClusterRole confman-governor here, must read the spec and run: {}",
             cause.message,
+            cluster_access_hint(object),
             restamp_command(object)
         );
     } else if cause.reason == Reason::NotDelegated {
         cause.message = format!(
-            "{}. This object is retried once a root admin has added that entry and, if review is on, another has approved it. For the \
-             commands, run: kubectl confman -n {} doctor",
+            "{}. This object is retried once a root admin has added that entry with kubectl edit and, if review is \
+             on, another has approved it in the ConfmanCluster's status.reviews. For the commands, run: \
+             kubectl confman -n {} doctor",
             cause.message,
             object.namespace().unwrap_or_default()
         );

@@ -30,7 +30,14 @@ pub fn classify_response<T>(response: Result<T, ClientError>, action: &'static s
     match response {
         Ok(accepted) => Ok(CommandResult::Accepted(accepted)),
         Err(ClientError::Refused(rejection, problem)) => {
-            Ok(CommandResult::Refused(rejection_reason(&rejection), problem.detail))
+            let mut message = problem.detail;
+            // The nodes have masked the violations of secrets.
+            if let Rejection::ValidationFailed { violations } = &rejection
+                && let Some(first) = violations.first()
+            {
+                message = format!("{message}, the first: {} {}", first.pointer, first.message);
+            }
+            Ok(CommandResult::Refused(rejection_reason(&rejection), message))
         }
         Err(error) if error.is_transient() => Err(Error::node(action)(error)),
         Err(ClientError::Problem(problem)) => {

@@ -4,7 +4,7 @@
 pub use crate::compat::in_runtime_conditions::*;
 use crate::reason::{Cause, Reason};
 use confman_api::setting_name::to_shown;
-use confman_crds::DELIVERED;
+use confman_crds::{DELIVERED, StatusSummary};
 use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use serde::{Deserialize, Deserializer};
@@ -16,6 +16,34 @@ pub(crate) const STAMP_KEY_EXPIRES: &str = "StampKeyExpires";
 
 /// Messages are truncated to this length; Kubernetes allows 32 KiB.
 const MAX_MESSAGE_BYTES: usize = 4096;
+
+/// The types and statuses of the conditions that can give `kubectl get` its reason, most important first. `Ready` alone
+/// will not do: it is absent during a review, lest `helm --wait` time out, and a ready object can have a problem too.
+/// `Delivered` and `Drifted` have columns of their own.
+const SUMMARY_ORDER: &[(&str, &str)] = &[
+    ("Ready", "False"),
+    ("Ready", "Unknown"),
+    ("AdmissionEnforced", "False"),
+    ("Approved", "Unknown"),
+    ("Approved", "True"),
+    ("GovernancePending", "True"),
+    ("GovernanceDiffers", "True"),
+    ("Conflict", "True"),
+    ("Held", "True"),
+    ("Delegated", "False"),
+    ("CaPublished", "False"),
+    (SCHEMA_VALID, "False"),
+    ("Projected", "Unknown"),
+    ("WebhooksReady", "False"),
+    ("Frozen", "True"),
+    ("RotationDue", "True"),
+    (STAMP_KEY_EXPIRES, "True"),
+    ("BackupSucceeded", "False"),
+    ("BackupsPruned", "False"),
+    ("IdentityRules", "False"),
+    ("Paused", "True"),
+    ("Ready", "True"),
+];
 
 /// A desired condition, without the transition time and generation that `merge` adds.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,12 +86,7 @@ impl Cause {
 
 /// Converts `desired` to conditions, keeping the transition time of each whose status is the same in `current`.
 pub fn merge(current: &[Condition], desired: &[ConditionSpec], generation: Option<i64>, now: &Time) -> Vec<Condition> {
-    let previous_time = |new: &ConditionSpec| {
-        let found = current
-            .iter()
-            .find(|old| old.type_ == new.type_ && old.status == new.status);
-        found.map(|old| old.last_transition_time.clone())
-    };
+    let previous_time = |new: &ConditionSpec| Some(find(current, new.type_, new.status)?.last_transition_time.clone());
     desired
         .iter()
         .map(|new| Condition {
@@ -78,9 +101,29 @@ pub fn merge(current: &[Condition], desired: &[ConditionSpec], generation: Optio
 }
 
 pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
-    conditions
-        .iter()
-        .any(|condition| condition.type_ == type_ && condition.status == "True")
+    find(conditions, type_, "True").is_some()
+}
+
+pub(crate) fn find<'a>(conditions: &'a [Condition], type_: &str, status: &str) -> Option<&'a Condition> {
+    conditions.iter().find(|it| it.type_ == type_ && it.status == status)
+}
+
+/// Returns what `kubectl get` shows for an object of any kind with these conditions.
+pub(crate) fn summarise(conditions: &[Condition]) -> Option<StatusSummary> {
+    let mut candidates = SUMMARY_ORDER.iter();
+    let shown = candidates.find_map(|(type_, status)| find(conditions, type_, status))?;
+    let ready = if is_true(conditions, "Ready") { "True" } else { "False" };
+    // A row that says only `Failed` or `Expired` would seem to mean the cluster itself.
+    let subject = match shown.type_.as_str() {
+        "BackupSucceeded" => "Backup",
+        STAMP_KEY_EXPIRES => "StampKey",
+        _ => "",
+    };
+    Some(StatusSummary {
+        ready: ready.to_owned(),
+        reason: format!("{subject}{}", shown.reason),
+        state: None,
+    })
 }
 
 /// The `Reason`s of a `Delivered` condition. If several apply, the last in this order is reported.
@@ -176,6 +219,22 @@ mod tests {
         let third = merge(&second, &Cause::from_code("C", "c").ready(), Some(2), &at(3));
         assert_eq!(third.len(), 1, "conditions that no longer hold are gone");
         assert_eq!(third[0].last_transition_time, at(3));
+    }
+
+    #[test]
+    fn summary_of_a_ready_object_names_its_problem() {
+        for (type_, status, reason, expected) in [
+            ("BackupSucceeded", "True", Reason::Taken, "Serving"),
+            ("BackupSucceeded", "False", Reason::Failed, "BackupFailed"),
+            (STAMP_KEY_EXPIRES, "True", Reason::Expired, "StampKeyExpired"),
+            ("CaPublished", "False", Reason::WriteDenied, "WriteDenied"),
+            ("Delegated", "False", Reason::DelegationRemoved, "DelegationRemoved"),
+        ] {
+            let mut desired = Reason::Serving.with("").ready();
+            desired.push(reason.with("").condition(type_, status));
+            let summary = summarise(&merge(&[], &desired, None, &now())).expect("a summary");
+            assert_eq!((summary.ready.as_str(), summary.reason.as_str()), ("True", expected));
+        }
     }
 
     #[test]

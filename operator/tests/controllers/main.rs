@@ -14,6 +14,7 @@ mod identity;
 mod kubelet;
 mod label_policy;
 mod load;
+mod node_outages;
 mod operations;
 mod outage;
 mod owner;

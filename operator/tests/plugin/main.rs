@@ -24,6 +24,7 @@ mod onboarding;
 mod onboarding_roles;
 mod other_namespaces;
 mod permanent_values;
+mod plain_kubectl;
 mod port_forward;
 mod promotion;
 mod proxies;

@@ -20,8 +20,8 @@ const OVERDUE_TOLERANCE: Duration = Duration::from_hours(1);
 /// Annotation that requests an on-demand backup. Its value is a timestamp; any backup taken at or after it satisfies
 /// the request.
 const BACKUP_AFTER_ANNOTATION: &str = "confman.io/backup-after";
-/// A backup request older than this is ignored. Nodes forget their backups on restart, so an old request would
-/// otherwise trigger another backup.
+/// A backup request older than this is ignored. An annotation that stays in a manifest would otherwise trigger a backup
+/// of every cluster that is created from it.
 const BACKUP_REQUEST_TTL: Duration = Duration::from_hours(1);
 
 /// No on-demand backup starts this soon after the previous attempt, which may be newer than its timestamp says because
@@ -50,6 +50,27 @@ pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
     }
 }
 
+/// Returns the time of the newest backup. Nodes forget theirs when they restart, so the status remembers it.
+pub(super) fn newest_backup(
+    cluster: &ConfmanCluster,
+    statuses: &[Option<NodeStatus>],
+    now: Timestamp,
+) -> Option<Timestamp> {
+    let stored = cluster
+        .status
+        .as_ref()
+        .and_then(|status| status.last_backup_time.as_deref());
+    let stored = stored.and_then(|text| Timestamp::parse(text).ok());
+    // A time from a clock that was far ahead must not hide all later backups.
+    let stored = stored.filter(|at| *at <= now || time_between(*at, now) < MIN_BACKUP_INTERVAL);
+    let reported = statuses.iter().flatten().filter_map(|status| status.backup.last_at);
+    reported.chain(stored).max()
+}
+
+fn time_between(one: Timestamp, other: Timestamp) -> Duration {
+    Duration::from_millis(one.as_millis().abs_diff(other.as_millis()))
+}
+
 /// Whether the annotation requests a backup newer than the latest attempt. A failed attempt also satisfies the request.
 fn is_backup_requested(cluster: &ConfmanCluster, statuses: &[Option<NodeStatus>], now: Timestamp) -> bool {
     let requested_after = cluster.annotations().get(BACKUP_AFTER_ANNOTATION);
@@ -58,11 +79,16 @@ fn is_backup_requested(cluster: &ConfmanCluster, statuses: &[Option<NodeStatus>]
         return false;
     };
     let since = |at: Timestamp| u64::try_from(now.as_millis() - at.as_millis()).map(Duration::from_millis);
-    let backups = statuses.iter().flatten().map(|status| &status.backup);
-    let attempts = backups.flat_map(|backup| [backup.last_at, backup.failed.as_ref().map(|failed| failed.at)]);
+    let failures = statuses
+        .iter()
+        .flatten()
+        .filter_map(|status| status.backup.failed.as_ref());
+    let mut attempts = failures
+        .map(|failed| failed.at)
+        .chain(newest_backup(cluster, statuses, now));
     let satisfies_request =
         |at: Timestamp| at >= requested_after || since(at).is_ok_and(|since| since < MIN_BACKUP_INTERVAL);
-    since(requested_after).is_ok_and(|age| age < BACKUP_REQUEST_TTL) && !attempts.flatten().any(satisfies_request)
+    since(requested_after).is_ok_and(|age| age < BACKUP_REQUEST_TTL) && !attempts.any(satisfies_request)
 }
 
 /// Returns the `BackupSucceeded` condition, or `None` if the spec configures no backups.
@@ -78,11 +104,9 @@ pub(super) fn succeeded_condition(
         let message = format!("annotation {BACKUP_AFTER_ANNOTATION}: {error}");
         return Some(Reason::InvalidTime.with(message).condition(BACKUP_SUCCEEDED, "False"));
     }
-    let backups = || statuses.iter().flatten().map(|node| &node.backup);
-    let newest = backups().filter_map(|backup| backup.last_at).max();
-    let failed = backups()
-        .filter_map(|backup| backup.failed.as_ref())
-        .max_by_key(|failed| failed.at);
+    let newest = newest_backup(cluster, statuses, now);
+    let failures = statuses.iter().flatten().filter_map(|node| node.backup.failed.as_ref());
+    let failed = failures.max_by_key(|failed| failed.at);
     let condition = |status, reason, message| Some(Cause { reason, message }.condition(BACKUP_SUCCEEDED, status));
     if let Some(failed) = failed.filter(|failed| Some(failed.at) > newest) {
         let previous_backup =
@@ -110,7 +134,7 @@ pub(super) fn succeeded_condition(
 
 /// Whether a request for a backup after `requested_after` is still open. The requester's clock may be slightly ahead.
 fn is_backup_request_open(requested_after: Timestamp, now: Timestamp) -> bool {
-    let time_difference = Duration::from_millis(now.as_millis().abs_diff(requested_after.as_millis()));
+    let time_difference = time_between(requested_after, now);
     time_difference < MIN_BACKUP_INTERVAL || (requested_after <= now && time_difference < BACKUP_REQUEST_TTL)
 }
 
@@ -176,7 +200,12 @@ mod tests {
         assert!(!is_requested(Some(11), None, 12));
         assert!(!is_requested(None, Some(11), 12));
         assert!(!is_requested(None, None, 9), "not before its time");
-        assert!(!is_requested(None, None, 80), "nodes that restarted have forgotten it");
+        assert!(!is_requested(None, None, 80), "the request has expired");
+        for (remembered, expected) in [(9, true), (11, false), (9999, true)] {
+            let mut restarted = cluster("1970-01-01T00:10:00Z");
+            restarted.status.get_or_insert_default().last_backup_time = Some(at(remembered).to_string());
+            assert_eq!(is_backup_requested(&restarted, &[], at(20)), expected, "{remembered}");
+        }
         let reason = |last: i64, now: i64| {
             let mut status = node_status(None, None);
             status.backup.last_at = Some(at(last));

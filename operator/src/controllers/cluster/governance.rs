@@ -19,7 +19,7 @@ use serde_json::json;
 use super::identity;
 use super::members::has_quorum;
 use super::model::Observed;
-use crate::controllers::governance::{approve_command, relay_reviews, restamp_hint, with_restamp_hint};
+use crate::controllers::governance::{approve_hint, relay_reviews, restamp_hint, with_restamp_hint};
 use crate::error::{Error, with_causes};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::reason::{Cause, Reason};
@@ -295,7 +295,7 @@ impl GovernanceResult {
                 pending.loosens,
                 pending.request_id,
                 pending.digest,
-                approve_command(cluster)
+                approve_hint(cluster)
             );
             let cause = Reason::WaitingForReviews.with(message);
             return Some(cause.condition(GOVERNANCE_PENDING, "True"));

@@ -37,6 +37,7 @@ pub(super) fn stalled_status(cluster: &ConfmanCluster, cause: &Cause, now: &Time
     conditions.extend(old.conditions.iter().filter(is_preserved).cloned());
     ConfmanClusterStatus {
         observed_generation: generation,
+        summary: conditions::summarise(&conditions),
         conditions,
         ..old
     }
@@ -73,6 +74,7 @@ pub(super) fn compute_status(
     let set = observed.stateful_set.as_ref();
     let mut next = ConfmanClusterStatus {
         observed_generation: generation,
+        summary: conditions::summarise(&conditions),
         conditions,
         cluster_id: if is_bootstrapped {
             Some(observed.id.clone())
@@ -84,6 +86,7 @@ pub(super) fn compute_status(
         term: highest_term(statuses).and_then(|term| i64::try_from(term).ok()),
         members: member_statuses(observed, &old.members),
         ready_replicas: set.and_then(|set| Some(set.status.as_ref()?.ready_replicas.unwrap_or(0))),
+        last_backup_time: backup::newest_backup(cluster, statuses, timestamp).map(|time| time.to_string()),
         endpoint: tls::client_url(cluster),
         ..old
     };
@@ -162,9 +165,12 @@ fn readiness_conditions(observed: &Observed) -> Vec<ConditionSpec> {
         Reason::Serving
             .with(format!("all {} nodes serve", observed.nodes.len()))
             .ready()
-    } else {
+    } else if has_quorum(&observed.node_statuses) {
         let message = format!("waiting for {}", not_serving.join(", "));
         progress_conditions(observed, &Reason::NodesMissing, &message)
+    } else {
+        let message = format!("nothing can be published; waiting for {}", not_serving.join(", "));
+        progress_conditions(observed, &Reason::NoQuorum, &message)
     }
 }
 

@@ -11,6 +11,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
 
 use super::model::{EditState, Observed, Plan, changed_keys, find_condition, is_published, stored_state};
+use crate::controllers::governance::resubmit_commands;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
 use crate::runtime::conditions::{self, ConditionSpec};
@@ -184,8 +185,7 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
 }
 
 fn resubmit_command(observed: &Observed) -> String {
-    let (namespace, name) = (observed.set.namespace().unwrap_or_default(), observed.set.name_any());
-    format!("kubectl confman -n {namespace} resubmit {name}")
+    resubmit_commands(&observed.set.namespace().unwrap_or_default(), &observed.set.name_any())
 }
 
 fn recover_advice(observed: &Observed) -> Option<String> {
@@ -241,7 +241,10 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
     let outdated = approved.filter(|approved| approved.reason == Reason::Outdated);
     if let Some(stalled) = find_condition(request, "Stalled").or(outdated) {
         // These messages have their own advice.
-        if stalled.reason == Reason::RolloutRefused || stalled.reason == Reason::Forbidden {
+        if matches!(
+            Reason::from(stalled.reason.as_str()),
+            Reason::RolloutRefused | Reason::Forbidden | Reason::PlainSecretInObject
+        ) {
             return Some(Cause::from_code(&stalled.reason, describe(stalled)).stalled());
         }
         if stalled.reason == Reason::OfAnotherCluster {
@@ -250,7 +253,8 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
                 format!("the cluster was restored or recreated, and has lost request {name}; {resubmit_hint}");
             return Some(Reason::OfAnotherCluster.with(message).stalled());
         }
-        let violations = request.status.iter().flat_map(|status| &status.violations);
+        // The request's message has the first violation.
+        let violations = request.status.iter().flat_map(|status| &status.violations).skip(1);
         let violations: Vec<_> = violations
             .map(|violation| format!("{}: {}", violation.pointer, violation.message))
             .collect();

@@ -13,7 +13,7 @@ use kube::{Resource as _, ResourceExt as _};
 use super::inventory;
 use super::model::{ClusterView, DeclareResult, Observed, Plan, is_ready_and_current};
 use super::sync::{CONDITIONS_KEPT_ON_REJECTION, SYNC_CONDITIONS, SyncResult, is_stalling_condition};
-use crate::controllers::governance::{approve_command, with_restamp_hint};
+use crate::controllers::governance::{approve_hint, with_restamp_hint};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::describe_missing;
@@ -114,6 +114,7 @@ pub(super) fn compute_status(
         own_conditions = merge(&Cause::from_code(&projecting.reason, &projecting.message).reconciling());
     }
     next.conditions = [own_conditions, sync_conditions].concat();
+    next.summary = conditions::summarise(&next.conditions);
     Some(next)
 }
 
@@ -219,7 +220,7 @@ fn pending_cause(
          {request}: {}; until then only its tightenings apply",
         object.spec.path,
         details.unwrap_or_default(),
-        approve_command(object)
+        approve_hint(object)
     )];
     parts.extend(review.and_then(governance_approvals));
     parts.extend(publish_hold.map(|publish_hold| publish_hold.message.clone()));

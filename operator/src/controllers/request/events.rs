@@ -1,4 +1,4 @@
-//! Builds a request's Events, which name the actor: one for each new step, pull request, undo and rejected review.
+//! Builds a request's Events, which name the actor: one for each new step, pull request, undo and refusal.
 
 use confman_api::internal::StepKind;
 use confman_api::names::actor_name;
@@ -14,7 +14,7 @@ use crate::controllers::delivery::EXPIRED_IN_QUEUE_MESSAGE;
 use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
-/// Returns an Event for each step, pull request, undo and rejected review that is in `new` but not in `old`.
+/// Returns an Event for each step, pull request, undo and refusal that is in `new` but not in `old`.
 pub(super) fn new_events(
     old: &PublishRequestStatus,
     new: &PublishRequestStatus,
@@ -30,7 +30,15 @@ pub(super) fn new_events(
         .chain(steps.map(|step| step_event(step, new)))
         .chain(undo.map(|undo| undo_event(undo, expired_in_queue)))
         .chain(rejected.map(rejected_review_event))
+        .chain(refusal_event(old, new))
         .collect()
+}
+
+/// A request that the nodes have not accepted has no step to report.
+fn refusal_event(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Option<EventSpec> {
+    let stalled = conditions::find(&new.conditions, "Stalled", "True").filter(|_| new.state.is_none())?;
+    let is_new = conditions::find(&old.conditions, "Stalled", "True").is_none_or(|old| old.reason != stalled.reason);
+    is_new.then(|| EventSpec::warning(&stalled.reason, "Submit".to_owned(), stalled.message.clone()))
 }
 
 fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {

@@ -13,6 +13,7 @@ use kube::{Resource as _, ResourceExt as _};
 use super::approvals;
 use super::erased::has_erased_value;
 use super::model::{Observed, Plan, RelayResult};
+use crate::controllers::governance::resubmit_commands;
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
@@ -51,10 +52,14 @@ pub(super) fn compute_status(
             return Some(approval_unknown_status(observed, &reason.with(message), now));
         }
         // A temporary outage does not change the request, so keep the last known state.
-        (Plan::Wait(..), _, _) if old.state.is_some() => return None,
+        (Plan::Wait(cause), _, _) if old.state.is_some() => return Some(status_during_outage(old, cause)),
         (Plan::Wait(cause), _, _) => cause.reconciling(),
         (Plan::Submit(_), None, Some(cause)) if cause.reason == Reason::Forbidden => Reason::Forbidden
             .with(forbidden_message(observed, &cause.message))
+            .stalled(),
+        (Plan::Submit(_), None, Some(cause)) if cause.reason == Reason::PlainSecretInObject => cause
+            .reason
+            .with(plain_secret_message(observed, &cause.message))
             .stalled(),
         (Plan::Submit(_), None, Some(_)) if let Some(obstacle) = result.obstacle() => obstacle.stalled(),
         (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
@@ -81,6 +86,33 @@ pub(super) fn compute_status(
     Some(next)
 }
 
+/// Keeps `status`, but tells the reviewers of a request that is still open why nothing happens.
+fn status_during_outage(mut status: PublishRequestStatus, cause: &Cause) -> PublishRequestStatus {
+    let is_waiting = !status.reviews.is_empty() && !conditions::is_true(&status.conditions, "Ready");
+    let approved = status.conditions.iter_mut().find(|found| found.type_ == "Approved");
+    // The error's text varies between attempts, and each write would trigger the next attempt at once.
+    if let Some(approved) = approved.filter(|approved| is_waiting && approved.reason != cause.reason) {
+        approved.reason = cause.reason.to_string();
+        approved.message = format!("{}; the reviews are kept, and counted once that is over", cause.message);
+    }
+    status
+}
+
+fn plain_secret_message(observed: &Observed, refusal: &str) -> String {
+    let (namespace, name) = (
+        observed.object.namespace().unwrap_or_default(),
+        observed.object.name_any(),
+    );
+    let first_step = match &observed.object.spec.config_set_ref {
+        Some(set) => format!("remove it from ConfigSet {} and ", set.name),
+        None => String::new(),
+    };
+    format!(
+        "{refusal}. It stays readable in Kubernetes until you {first_step}run: \
+         kubectl -n {namespace} delete publishrequest {name}"
+    )
+}
+
 /// Whoever recreates a `ConfigSet` becomes its author, and a backup tool should not get a role for that.
 fn forbidden_message(observed: &Observed, refusal: &str) -> String {
     let spec = &observed.object.spec;
@@ -93,9 +125,9 @@ fn forbidden_message(observed: &Observed, refusal: &str) -> String {
     };
     let namespace = observed.object.metadata.namespace.as_deref().unwrap_or_default();
     format!(
-        "{refusal}. An editor can submit it instead, as after a restore by a backup tool: kubectl confman -n {namespace} resubmit {}. \
+        "{refusal}. An editor can submit it instead, as after a restore by a backup tool: {}. \
          Only if that subject is meant to edit values, as a GitOps account is, should an admin {grant}",
-        set.name
+        resubmit_commands(namespace, &set.name)
     )
 }
 
@@ -440,7 +472,22 @@ pub(super) async fn write(
     let namespace = summary.namespace().unwrap_or_default();
     // Parse the response only as a summary, since the full object may be nested too deeply.
     let api = context.namespaced_api::<RequestSummary>(&namespace);
-    patch::patch_status_with_version(&api, summary, read_version, old, status).await
+    patch::patch_status_with_version(&api, summary, read_version, old, &with_summary(status)).await
+}
+
+/// The summary has a state of its own, because programs take an unset `status.state` to mean "not accepted".
+fn with_summary(status: &PublishRequestStatus) -> PublishRequestStatus {
+    let state = match status.state.as_deref() {
+        Some(state) => state,
+        None if conditions::is_true(&status.conditions, "Stalled") => "Refused",
+        None => "Waiting",
+    };
+    let mut summary = conditions::summarise(&status.conditions).unwrap_or_default();
+    summary.state = Some(state.to_owned());
+    PublishRequestStatus {
+        summary: Some(summary),
+        ..status.clone()
+    }
 }
 
 /// Returns the status for an object that cannot be deserialized. It must be deterministic: the stored status cannot be

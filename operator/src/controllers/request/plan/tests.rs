@@ -544,7 +544,7 @@ fn unreachable_cluster_keeps_last_status() {
     if let Some(status) = &mut observed.object.status {
         status.state = Some("PendingReview".to_owned());
     }
-    assert_eq!(next_status(&observed), None);
+    assert_eq!(next_status(&observed), observed.object.status);
     // A deleted namespace is different: the request can no longer be reviewed here, and tools must not wait for it.
     observed.view = RequestLookup::Unavailable(Reason::NamespaceMissing.with("there is no ConfigNamespace payments"));
     let status = next_status(&observed).expect("a status");
@@ -557,7 +557,7 @@ fn unreachable_cluster_keeps_last_status() {
     if let Some(status) = &mut observed.object.status {
         status.state = Some("Published".to_owned());
     }
-    assert_eq!(next_status(&observed), None, "a final state is kept");
+    assert_eq!(next_status(&observed), observed.object.status, "a final state is kept");
 }
 
 #[test]
