@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -161,6 +162,8 @@ func (h httpTeam) startPod(account string, commands map[string][]string) {
 	for name, command := range commands {
 		containers = append(containers, fields{
 			"name": name, "image": "localhost/readers:1", "command": command, "env": environment, "volumeMounts": mounts,
+			// Without a request, a busy machine starves the readers until their TLS handshakes time out.
+			"resources": fields{"requests": fields{"cpu": "50m"}},
 		})
 	}
 	credentials := []fields{
@@ -182,13 +185,27 @@ func (h httpTeam) output(r reader, query string) (string, error) {
 	return string(log), err
 }
 
-// awaitOutput waits until the last line of each reader matches `pattern`.
+// lastResult returns a poller's last line, or the last view of a watcher, which keeps it after an error.
+func (h httpTeam) lastResult(r reader) (string, error) {
+	if !slices.Contains(watchers, r) {
+		return h.output(r, "tailLines=1")
+	}
+	log, err := h.output(r, "")
+	for _, line := range slices.Backward(strings.Split(log, "\n")) {
+		if strings.HasPrefix(line, "{") {
+			return line, err
+		}
+	}
+	return log, err
+}
+
+// awaitOutput waits until the last result of each reader matches `pattern`.
 func (h httpTeam) awaitOutput(pattern string, readers ...reader) {
 	h.Helper()
 	expected := regexp.MustCompile(pattern)
 	eventually(h.T, "the readers print "+pattern, func() (problems error) {
 		for _, r := range readers {
-			line, err := h.output(r, "tailLines=1")
+			line, err := h.lastResult(r)
 			problems = errors.Join(problems, err, ensure(expected.MatchString(line), "%s prints %q", r.container, line))
 		}
 		return problems

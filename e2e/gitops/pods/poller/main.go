@@ -1,4 +1,4 @@
-// Command poller reads a URL ten times a second with the token in a file, and prints each result on one line. Like most
+// Command poller reads a URL repeatedly with the token in a file, and prints each result on one line. Like most
 // applications, it loads its CAs only once.
 package main
 
@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 )
 
@@ -37,7 +38,12 @@ func read(url, tokenFile string) (string, error) {
 }
 
 func main() {
-	for range time.Tick(100 * time.Millisecond) {
+	interval := 100 * time.Millisecond
+	if strings.HasPrefix(os.Args[1], "https:") {
+		// Handshakes take CPU time that the nodes need on a busy machine.
+		interval = 500 * time.Millisecond
+	}
+	for range time.Tick(interval) {
 		result, err := read(os.Args[1], os.Args[2])
 		if err != nil {
 			result = err.Error()
