@@ -1,4 +1,4 @@
-//! Records the custom resources of a release, and checks that the current CRDs store them unchanged.
+//! Records the Kubernetes objects of a release, and checks that the current CRDs store its custom resources unchanged.
 
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
@@ -7,6 +7,8 @@ use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::release::{Release, released_binaries};
 use confman_e2e::story;
 use serde_json::{Value, json};
+
+use crate::go_tests::{Suite, run_on_new_clusters};
 
 const NAMESPACE: &str = "recorded";
 
@@ -60,4 +62,16 @@ fn record_released_resources() -> anyhow::Result<()> {
         let resources = story::record_resources(console, kubernetes, binaries)?;
         Ok(std::fs::write(path, serde_json::to_string_pretty(&resources)? + "\n")?)
     })
+}
+
+#[test]
+#[ignore = "replaces the recording; needs the released binaries and real pods"]
+fn record_released_deploys() -> anyhow::Result<()> {
+    // Without them, this build would be installed.
+    released_binaries()?;
+    run_on_new_clusters(&[Suite {
+        name: "deploys",
+        arguments: &["-parallel=2", "./pods"],
+        tests: "^TestRecord",
+    }])
 }

@@ -1,6 +1,7 @@
 //! This build still offers the interface of every release, as recorded in `e2e/testdata`.
 
 mod audit_exports;
+mod deploys;
 mod flags;
 mod resources;
 mod rust_paths;

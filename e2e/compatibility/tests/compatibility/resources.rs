@@ -5,7 +5,7 @@ use confman_e2e::harness::kubectl::{condition, text_at};
 use confman_e2e::harness::release::Release;
 use serde_json::{Value, from_value, json};
 
-fn round_trip(object: Value) -> anyhow::Result<Value> {
+pub(crate) fn round_trip(object: Value) -> anyhow::Result<Value> {
     Ok(match text_at(&object, "/kind") {
         "ConfigNamespace" => json!(from_value::<ConfigNamespace>(object)?),
         "ConfigSet" => json!(from_value::<ConfigSet>(object)?),
@@ -16,7 +16,7 @@ fn round_trip(object: Value) -> anyhow::Result<Value> {
 }
 
 /// The JSON pointers of what `found` lacks or has changed. An empty list equals an absent one.
-fn losses(stored: &Value, found: &Value, at: &str) -> Vec<String> {
+pub(crate) fn losses(stored: &Value, found: &Value, at: &str) -> Vec<String> {
     match stored {
         Value::Object(members) => members
             .iter()
