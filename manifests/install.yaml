@@ -34,10 +34,10 @@ spec:
     - jsonPath: .spec.path
       name: Path
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+    - jsonPath: .status.summary.ready
       name: Ready
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - jsonPath: .status.summary.reason
       name: Reason
       type: string
     - jsonPath: .spec.workflow.minApprovers
@@ -92,9 +92,9 @@ spec:
                   rule: self == oldSelf
               deletionPolicy:
                 description: |-
-                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
-                  config namespace if it is empty and deleting it needs no approval. Published values are never deleted. Default:
-                  `Retain`.
+                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
+                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
+                  namespace that stays keeps its roles. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -143,7 +143,7 @@ spec:
                     description: |-
                       Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
                       requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-                      Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+                      Default: false, which applies the limits only when a key is published.
                     type: boolean
                   days:
                     description: Minimum number of days to retain a version.
@@ -189,7 +189,7 @@ spec:
                     acceptDeploys:
                       description: |-
                         Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
-                        `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+                        `docs/reference/deploys.md`. Turning it on loosens governance. Default: false.
                       nullable: true
                       type: boolean
                     configMapName:
@@ -428,7 +428,7 @@ spec:
               rollout:
                 description: |-
                   Delivers each change in stages to applications that read over HTTP or at start-up, in place of `watch`; see
-                  `docs/guides/rollouts.md`. Needs cluster version 4. Default: all of them get a change at once.
+                  `docs/guides/rollouts.md`. Default: all of them get a change at once.
                 nullable: true
                 properties:
                   bake:
@@ -798,8 +798,8 @@ spec:
                       type: string
                     values:
                       description: |-
-                        Whether messages about requests include old and new values; secrets are never included. Needs cluster version 3.
-                        Default: true in a cluster created at cluster version 3 or later, false in an upgraded one.
+                        Whether messages about requests include old and new values; secrets are never included. Default: the cluster's
+                        default, which is true in a new cluster.
                       nullable: true
                       type: boolean
                   required:
@@ -819,7 +819,7 @@ spec:
                   approvers:
                     description: |-
                       Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
-                      including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
+                      including those of ancestors. Removing or weakening one needs approval.
                     items:
                       description: Requires approvals from given people or machines for changes of given keys.
                       properties:
@@ -841,8 +841,8 @@ spec:
                           type: array
                         machines:
                           description: |-
-                            Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
-                            role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
+                            Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only
+                            the role `viewer`, and never count towards `minApprovers`. Default: false.
                           type: boolean
                         subjects:
                           description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
@@ -863,7 +863,7 @@ spec:
                     description: |-
                       Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
                       within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
-                      approval. Needs cluster version 4. Default: inherited, else false.
+                      approval. Default: inherited, else false.
                     nullable: true
                     type: boolean
                   channels:
@@ -911,8 +911,8 @@ spec:
                   protectInherited:
                     description: |-
                       Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-                      binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-                      in a cluster created at cluster version 3 or later, and false in an upgraded one.
+                      binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
+                      is true in a new cluster.
                     nullable: true
                     type: boolean
                   publish:
@@ -927,8 +927,7 @@ spec:
                   pullRequests:
                     description: |-
                       Counts the approvals of the merged pull requests behind a change, which the nodes verify with the forge. Not
-                      inherited. Setting or changing it needs approval. Needs cluster version 3. Default: only approvals in Confman
-                      count.
+                      inherited. Setting or changing it needs approval. Default: only approvals in Confman count.
                     nullable: true
                     properties:
                       branch:
@@ -975,8 +974,8 @@ spec:
                       repositoryId:
                         description: |-
                           The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-                          could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
-                          verify a pull request.
+                          could take after a rename or deletion. Default: the ID that the nodes find when they first verify a pull
+                          request.
                         format: int64
                         minimum: 0.0
                         type: integer
@@ -984,7 +983,7 @@ spec:
                         description: |-
                           Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
                           Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
-                          `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+                          `ConfigSet`'s spec. Excludes `configSet`. Default: `files` are manifests.
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -1002,8 +1001,8 @@ spec:
                     type: boolean
                   rollback:
                     description: |-
-                      Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
-                      approval. Default: inherited, else `reviewed`.
+                      Whether a rollback needs approval. `instant`: a publisher or admin rolls one key back without approval. `reviewed`:
+                      it needs approval. Default: inherited, else `reviewed`.
                     enum:
                     - instant
                     - reviewed
@@ -1105,9 +1104,9 @@ spec:
                 type: object
               deletionPolicy:
                 description: |-
-                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
-                  config namespace if it is empty and deleting it needs no approval. Published values are never deleted. Default:
-                  `Retain`.
+                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
+                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
+                  namespace that stays keeps its roles. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -1228,7 +1227,7 @@ spec:
                     acceptDeploys:
                       description: |-
                         Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
-                        `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+                        `docs/reference/deploys.md`. Turning it on loosens governance. Default: false.
                       nullable: true
                       type: boolean
                     configMapName:
@@ -1548,6 +1547,7 @@ spec:
                   - reviewedDigest
                   - reviewer
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -2360,6 +2360,27 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              summary:
+                description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+                nullable: true
+                properties:
+                  ready:
+                    description: '`True` if the `Ready` condition is, otherwise `False`.'
+                    maxLength: 8
+                    type: string
+                  reason:
+                    description: The reason of the condition that says what is wrong or awaited, or else that of `Ready`.
+                    maxLength: 1024
+                    type: string
+                  state:
+                    description: 'Only for a `PublishRequest`: `status.state`, or `Waiting` or `Refused` while the nodes do not have the request.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                required:
+                - ready
+                - reason
+                type: object
               watch:
                 description: The `spec.watch` that is in effect.
                 nullable: true
@@ -3136,10 +3157,10 @@ spec:
     - jsonPath: .spec.namespaceRef.name
       name: Namespace
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+    - jsonPath: .status.summary.ready
       name: Ready
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - jsonPath: .status.summary.reason
       name: Reason
       type: string
     - jsonPath: .status.request
@@ -3284,7 +3305,7 @@ spec:
               expiresAfter:
                 description: |-
                   Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest
-                  activation. Needs cluster version 4. Default: never, or `1h` with `standby`.
+                  activation. Default: never, or `1h` with `standby`.
                 maxLength: 32
                 nullable: true
                 pattern: ^([0-9]+[dhms])+$
@@ -3341,7 +3362,7 @@ spec:
               standby:
                 description: |-
                   Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer
-                  can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
+                  can then activate it alone with `kubectl confman activate`.
                 maxLength: 63
                 nullable: true
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
@@ -3357,12 +3378,10 @@ spec:
               urgent:
                 description: |-
                   Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers
-                  could lift. Needs cluster version 4. Default: false.
+                  could lift. Default: false.
                 type: boolean
               values:
-                description: |-
-                  Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together, and before
-                  cluster version 6 at most 128 KiB per value.
+                description: Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -3548,6 +3567,27 @@ spec:
                 description: Last known state of the `PublishRequest` for the last edit.
                 nullable: true
                 type: string
+              summary:
+                description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+                nullable: true
+                properties:
+                  ready:
+                    description: '`True` if the `Ready` condition is, otherwise `False`.'
+                    maxLength: 8
+                    type: string
+                  reason:
+                    description: The reason of the condition that says what is wrong or awaited, or else that of `Ready`.
+                    maxLength: 1024
+                    type: string
+                  state:
+                    description: 'Only for a `PublishRequest`: `status.state`, or `Waiting` or `Refused` while the nodes do not have the request.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                required:
+                - ready
+                - reason
+                type: object
               warnings:
                 description: The warnings of the request for the last edit.
                 items:
@@ -3607,10 +3647,10 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+    - jsonPath: .status.summary.ready
       name: Ready
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - jsonPath: .status.summary.reason
       name: Reason
       type: string
     - jsonPath: .spec.replicas
@@ -3746,7 +3786,7 @@ spec:
                         description: |-
                           Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
                           requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-                          Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+                          Default: false, which applies the limits only when a key is published.
                         type: boolean
                       days:
                         description: Minimum number of days to retain a version.
@@ -3773,7 +3813,7 @@ spec:
                       approvers:
                         description: |-
                           Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
-                          including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
+                          including those of ancestors. Removing or weakening one needs approval.
                         items:
                           description: Requires approvals from given people or machines for changes of given keys.
                           properties:
@@ -3795,8 +3835,8 @@ spec:
                               type: array
                             machines:
                               description: |-
-                                Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
-                                role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
+                                Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only
+                                the role `viewer`, and never count towards `minApprovers`. Default: false.
                               type: boolean
                             subjects:
                               description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
@@ -3817,7 +3857,7 @@ spec:
                         description: |-
                           Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
                           within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
-                          approval. Needs cluster version 4. Default: inherited, else false.
+                          approval. Default: inherited, else false.
                         nullable: true
                         type: boolean
                       channels:
@@ -3865,8 +3905,8 @@ spec:
                       protectInherited:
                         description: |-
                           Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-                          binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-                          in a cluster created at cluster version 3 or later, and false in an upgraded one.
+                          binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
+                          is true in a new cluster.
                         nullable: true
                         type: boolean
                       publish:
@@ -3881,8 +3921,7 @@ spec:
                       pullRequests:
                         description: |-
                           Counts the approvals of the merged pull requests behind a change, which the nodes verify with the forge. Not
-                          inherited. Setting or changing it needs approval. Needs cluster version 3. Default: only approvals in Confman
-                          count.
+                          inherited. Setting or changing it needs approval. Default: only approvals in Confman count.
                         nullable: true
                         properties:
                           branch:
@@ -3929,8 +3968,8 @@ spec:
                           repositoryId:
                             description: |-
                               The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-                              could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
-                              verify a pull request.
+                              could take after a rename or deletion. Default: the ID that the nodes find when they first verify a pull
+                              request.
                             format: int64
                             minimum: 0.0
                             type: integer
@@ -3938,7 +3977,7 @@ spec:
                             description: |-
                               Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
                               Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
-                              `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+                              `ConfigSet`'s spec. Excludes `configSet`. Default: `files` are manifests.
                             maxLength: 256
                             minLength: 1
                             nullable: true
@@ -3956,8 +3995,8 @@ spec:
                         type: boolean
                       rollback:
                         description: |-
-                          Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
-                          approval. Default: inherited, else `reviewed`.
+                          Whether a rollback needs approval. `instant`: a publisher or admin rolls one key back without approval. `reviewed`:
+                          it needs approval. Default: inherited, else `reviewed`.
                         enum:
                         - instant
                         - reviewed
@@ -4060,12 +4099,12 @@ spec:
                   forges:
                     description: |-
                       The Git hosts that `workflow.pullRequests` can name: at most 8. A forge is trusted to say who approved a pull
-                      request. Needs cluster version 3.
+                      request.
                     items:
                       description: A Git host that the nodes ask about pull requests.
                       properties:
                         bots:
-                          description: Up to 64 names of accounts that are never people, even with an alias, such as `renovate`. Needs cluster version 4.
+                          description: Up to 64 names of accounts that are never people, even with an alias, such as `renovate`.
                           items:
                             maxLength: 64
                             minLength: 1
@@ -4118,7 +4157,7 @@ spec:
                           description: |-
                             Map of up to 64 teams to groups, such as `acme/platform: group:platform`. A team's members count as people
                             without an alias, and have the group's roles when they review a pull request. This trusts whoever maintains the
-                            team. Needs cluster version 4.
+                            team.
                           maxProperties: 64
                           type: object
                         type:
@@ -4145,8 +4184,7 @@ spec:
                   groups:
                     description: |-
                       Which Kubernetes groups Confman considers, as up to 64 patterns such as `group:payments-*`; `*` matches any
-                      text. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. Default: all
-                      but `system:*`.
+                      text. A user in more than 200 matching groups cannot submit or review. Default: all but `system:*`.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -4302,8 +4340,7 @@ spec:
                   preset:
                     description: |-
                       The platform that authenticates Kubernetes users, which decides the names that count as people; see
-                      `docs/security/platforms.md`. Clusters created by version 0.1 keep their legacy rules until this is set.
-                      Default: `Generic`.
+                      `docs/security/platforms.md`. A cluster that reports `LegacyRules` keeps them until this is set. Default: `Generic`.
                     enum:
                     - Generic
                     - EKS
@@ -5772,6 +5809,11 @@ spec:
                 description: Node image in use. It stays in effect while `spec.image` is omitted, also across operator upgrades.
                 nullable: true
                 type: string
+              lastBackupTime:
+                description: Time of the newest backup that a node has reported.
+                maxLength: 32
+                nullable: true
+                type: string
               leader:
                 description: Name of the leader's pod.
                 nullable: true
@@ -5949,6 +5991,7 @@ spec:
                   - reviewedDigest
                   - reviewer
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -5966,6 +6009,27 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              summary:
+                description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+                nullable: true
+                properties:
+                  ready:
+                    description: '`True` if the `Ready` condition is, otherwise `False`.'
+                    maxLength: 8
+                    type: string
+                  reason:
+                    description: The reason of the condition that says what is wrong or awaited, or else that of `Ready`.
+                    maxLength: 1024
+                    type: string
+                  state:
+                    description: 'Only for a `PublishRequest`: `status.state`, or `Waiting` or `Refused` while the nodes do not have the request.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                required:
+                - ready
+                - reason
+                type: object
               term:
                 description: The current Raft term.
                 format: int64
@@ -6163,7 +6227,7 @@ spec:
     - jsonPath: .spec.key
       name: Key
       type: string
-    - jsonPath: .status.state
+    - jsonPath: .status.summary.state
       name: State
       type: string
     - jsonPath: .status.countedApprovals
@@ -6178,9 +6242,8 @@ spec:
     - jsonPath: .spec.requestedBy.username
       name: Requested by
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - jsonPath: .status.summary.reason
       name: Reason
-      priority: 1
       type: string
     - jsonPath: .status.conditions[?(@.type=="Delivered")].reason
       name: Delivery
@@ -6198,8 +6261,8 @@ spec:
             properties:
               amends:
                 description: |-
-                  ID of the unpublished request of which this is the next revision: the UID of its object. If it is open, it is
-                  withdrawn. `kubectl confman amend` sets it. Needs cluster version 4.
+                  ID of the unpublished request of which this is the next revision: the UID of its object. If it is open, it
+                  is withdrawn. `kubectl confman amend` sets it.
                 maxLength: 64
                 minLength: 1
                 nullable: true
@@ -6216,7 +6279,7 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               binary:
-                description: 'The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.'
+                description: 'The value as bytes in base64: at most 1 MiB decoded.'
                 maxLength: 1398104
                 nullable: true
                 type: string
@@ -6228,7 +6291,7 @@ spec:
                   description: The change of one key in a change set.
                   properties:
                     binary:
-                      description: 'The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.'
+                      description: 'The value as bytes in base64: at most 1 MiB decoded.'
                       maxLength: 1398104
                       nullable: true
                       type: string
@@ -6248,14 +6311,14 @@ spec:
                       type: object
                     expectedVersion:
                       description: |-
-                        The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
-                        the version that deleted the key. Default: the live version at submission.
+                        The live version that the change is based on; 0 if the key must not exist. It can also be the version that
+                        deleted the key. Default: the live version at submission.
                       format: int64
                       minimum: 0.0
                       nullable: true
                       type: integer
                     json:
-                      description: 'The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.'
+                      description: 'The value as JSON text, kept exactly as written: at most 1 MiB.'
                       maxLength: 1048576
                       minLength: 1
                       nullable: true
@@ -6279,7 +6342,7 @@ spec:
                       pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
                       type: string
                     text:
-                      description: 'The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.'
+                      description: 'The value as a string: at most 1 MiB.'
                       maxLength: 1048576
                       nullable: true
                       type: string
@@ -6327,16 +6390,16 @@ spec:
                 type: object
               expectedRevision:
                 description: |-
-                  The content revision that the config namespace must still have: a later change of any of its keys supersedes the
-                  request. `kubectl confman restore` sets it. Needs cluster version 3. Default: only the request's keys are checked.
+                  The content revision that the config namespace must still have: a later change of any of its keys supersedes
+                  the request. `kubectl confman restore` sets it. Default: only the request's keys are checked.
                 format: int64
                 minimum: 0.0
                 nullable: true
                 type: integer
               expectedVersion:
                 description: |-
-                  The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
-                  the version that deleted the key. Default: the live version at submission.
+                  The live version that the change is based on; 0 if the key must not exist. It can also be the version that
+                  deleted the key. Default: the live version at submission.
                 format: int64
                 minimum: 0.0
                 nullable: true
@@ -6344,13 +6407,13 @@ spec:
               expiresAfter:
                 description: |-
                   Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest
-                  activation. Needs cluster version 4. Default: never, or `1h` with `standby`.
+                  activation. Default: never, or `1h` with `standby`.
                 maxLength: 32
                 nullable: true
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               json:
-                description: 'The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.'
+                description: 'The value as JSON text, kept exactly as written: at most 1 MiB.'
                 maxLength: 1048576
                 minLength: 1
                 nullable: true
@@ -6381,7 +6444,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               operation:
-                description: '`Put` a new value, `Delete` the key, or `Rollback` to an earlier version.'
+                description: '`Put` a new value, `Delete` the key, or `Rollback` to an earlier version. Default: `Put`.'
                 enum:
                 - Put
                 - Delete
@@ -6452,7 +6515,7 @@ spec:
                 - username
                 type: object
               reverts:
-                description: ID of the published request that this one takes back. `kubectl confman revert` sets it. Needs cluster version 7.
+                description: ID of the published request that this one takes back. `kubectl confman revert` sets it.
                 maxLength: 64
                 minLength: 1
                 nullable: true
@@ -6466,13 +6529,13 @@ spec:
               standby:
                 description: |-
                   Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer
-                  can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
+                  can then activate it alone with `kubectl confman activate`.
                 maxLength: 63
                 nullable: true
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                 type: string
               text:
-                description: 'The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.'
+                description: 'The value as a string: at most 1 MiB.'
                 maxLength: 1048576
                 nullable: true
                 type: string
@@ -6493,7 +6556,7 @@ spec:
               urgent:
                 description: |-
                   Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers
-                  could lift. Needs cluster version 4. Default: false.
+                  could lift. Default: false.
                 type: boolean
               value:
                 description: The new value, as any JSON.
@@ -6505,10 +6568,10 @@ spec:
             x-kubernetes-validations:
             - message: 'spec is immutable: what people review must not change; make a new request, or keep the value in a ConfigSet'
               rule: self == oldSelf
-            - message: give either key and operation, or changes
-              rule: 'has(self.changes) ? !has(self.key) && !has(self.operation) && !has(self.expectedVersion) : has(self.key) && has(self.operation)'
+            - message: give either key or changes
+              rule: 'has(self.changes) ? !has(self.key) && !has(self.operation) && !has(self.expectedVersion) : has(self.key)'
             - message: operation Put takes exactly one of value, json, text, binary, secretRef and draft; Delete and Rollback take none of them
-              rule: '[has(self.text), has(self.json), has(self.binary), has(self.secretRef), has(self.draft)].filter(given, given).size() <= (has(self.operation) && self.operation == ''Put'' ? 1 : 0)'
+              rule: '[has(self.text), has(self.json), has(self.binary), has(self.secretRef), has(self.draft)].filter(given, given).size() <= (has(self.key) && (!has(self.operation) || self.operation == ''Put'') ? 1 : 0)'
             - message: toVersion is the version that operation Rollback goes back to; no other operation has one
               rule: has(self.toVersion) == (has(self.operation) && self.operation == 'Rollback')
           status:
@@ -6890,6 +6953,7 @@ spec:
                   - reviewedDigest
                   - reviewer
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -6902,6 +6966,27 @@ spec:
                 maxLength: 32
                 nullable: true
                 type: string
+              summary:
+                description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+                nullable: true
+                properties:
+                  ready:
+                    description: '`True` if the `Ready` condition is, otherwise `False`.'
+                    maxLength: 8
+                    type: string
+                  reason:
+                    description: The reason of the condition that says what is wrong or awaited, or else that of `Ready`.
+                    maxLength: 1024
+                    type: string
+                  state:
+                    description: 'Only for a `PublishRequest`: `status.state`, or `Waiting` or `Refused` while the nodes do not have the request.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                required:
+                - ready
+                - reason
+                type: object
               undoUntil:
                 description: |-
                   End of the undo window of a published request. The undo becomes impossible earlier if one of the request's keys
@@ -6992,7 +7077,7 @@ spec:
                 type: array
             type: object
             x-kubernetes-validations:
-            - message: a review cannot be removed
+            - message: a review cannot be removed; with kubectl apply, each reviewer needs a --field-manager of their own
               rule: '!has(oldSelf.reviews) || (has(self.reviews) && oldSelf.reviews.all(o, self.reviews.exists(n, n.reviewer == o.reviewer)))'
             - message: the request is decided; its reviews stay as they are, except for an Undo within its undo window
               rule: '!has(oldSelf.state) || !(oldSelf.state in [''Published'', ''Rejected'', ''Withdrawn'', ''Superseded'']) || !has(oldSelf.reviews) || (has(self.reviews) && (self.reviews == oldSelf.reviews || (has(oldSelf.undoUntil) && !has(oldSelf.undone) && self.reviews.all(n, n.decision == ''Undo'' || n in oldSelf.reviews))))'
@@ -7391,6 +7476,9 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters, confignamespaces, configsets, publishrequests]
     verbs: [get, list, watch]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [get, list, watch]
   - apiGroups: [confman.io]
     resources: [confmanlogins]
     verbs: [create]
@@ -7447,6 +7535,9 @@ rules:
   - apiGroups: [confman.io]
     resources: [publishrequests/status]
     verbs: [get, patch]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [get, list, watch]
   - apiGroups: [confman.io]
     resources: [confmanlogins]
     verbs: [create]
@@ -7472,6 +7563,9 @@ rules:
   - apiGroups: [confman.io]
     resources: [confignamespaces]
     verbs: [get, list, watch, approve]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [get, list, watch]
   - apiGroups: [confman.io]
     resources: [confmanlogins]
     verbs: [create]
@@ -7499,6 +7593,9 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters]
     verbs: [get, list, watch, govern]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [get, list, watch]
   - apiGroups: [confman.io]
     resources: [confmanlogins]
     verbs: [create]
@@ -7521,6 +7618,9 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters/scale]
     verbs: [get, update, patch]
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [get, list, watch]
   - apiGroups: [confman.io]
     resources: [confmanlogins]
     verbs: [create]
@@ -8154,7 +8254,7 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
-  # Warns whoever deletes a ConfigNamespace during a rollout.
+  # Warns whoever deletes a ConfigNamespace of what stays: its roles, and a change that is being rolled out.
   - name: deletion-warnings.confman.io
     admissionReviewVersions: [v1]
     clientConfig:
@@ -8169,9 +8269,6 @@ webhooks:
         resources: [confignamespaces]
         operations: [DELETE]
         scope: Namespaced
-    matchConditions:
-      - name: has-unfinished-changes
-        expression: "oldObject.?status.?watchProgress.?rollout.?changes.hasValue()"
     failurePolicy: Ignore
     matchPolicy: Equivalent
     sideEffects: None
@@ -8257,7 +8354,7 @@ spec:
     - expression: >-
         [has(object.spec.value), has(object.spec.json), has(object.spec.text), has(object.spec.binary), has(object.spec.secretRef),
         has(object.spec.draft)]
-        .filter(given, given).size() == (has(object.spec.operation) && object.spec.operation == 'Put' ? 1 : 0)
+        .filter(given, given).size() == (has(object.spec.key) && object.spec.?operation.orValue('Put') == 'Put' ? 1 : 0)
       message: "spec: operation Put takes exactly one of value, json, text, binary, secretRef and draft; Delete and Rollback take none of them"
 ---
 # Source: confman/templates/policies.yaml
@@ -8485,7 +8582,7 @@ spec:
         variables.before.all(o, variables.reviews.exists(r, r.reviewer == o.reviewer)
         || o.reviewedDigest != oldObject.?status.?governance.?digest.orValue(''))
       reason: Forbidden
-      message: "a review of a pending change cannot be removed"
+      message: "a review of a pending change cannot be removed; with kubectl apply, each reviewer needs a --field-manager of their own"
     - expression: >-
         variables.right.check('manage').allowed()
         || (variables.now.all(k, k == 'reviews' || (k in variables.was && variables.was[k] == variables.now[k]))

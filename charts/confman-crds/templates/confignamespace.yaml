@@ -21,10 +21,10 @@ spec:
     - jsonPath: .spec.path
       name: Path
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+    - jsonPath: .status.summary.ready
       name: Ready
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - jsonPath: .status.summary.reason
       name: Reason
       type: string
     - jsonPath: .spec.workflow.minApprovers
@@ -79,9 +79,9 @@ spec:
                   rule: self == oldSelf
               deletionPolicy:
                 description: |-
-                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
-                  config namespace if it is empty and deleting it needs no approval. Published values are never deleted. Default:
-                  `Retain`.
+                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
+                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
+                  namespace that stays keeps its roles. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -130,7 +130,7 @@ spec:
                     description: |-
                       Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
                       requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-                      Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+                      Default: false, which applies the limits only when a key is published.
                     type: boolean
                   days:
                     description: Minimum number of days to retain a version.
@@ -176,7 +176,7 @@ spec:
                     acceptDeploys:
                       description: |-
                         Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
-                        `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+                        `docs/reference/deploys.md`. Turning it on loosens governance. Default: false.
                       nullable: true
                       type: boolean
                     configMapName:
@@ -415,7 +415,7 @@ spec:
               rollout:
                 description: |-
                   Delivers each change in stages to applications that read over HTTP or at start-up, in place of `watch`; see
-                  `docs/guides/rollouts.md`. Needs cluster version 4. Default: all of them get a change at once.
+                  `docs/guides/rollouts.md`. Default: all of them get a change at once.
                 nullable: true
                 properties:
                   bake:
@@ -785,8 +785,8 @@ spec:
                       type: string
                     values:
                       description: |-
-                        Whether messages about requests include old and new values; secrets are never included. Needs cluster version 3.
-                        Default: true in a cluster created at cluster version 3 or later, false in an upgraded one.
+                        Whether messages about requests include old and new values; secrets are never included. Default: the cluster's
+                        default, which is true in a new cluster.
                       nullable: true
                       type: boolean
                   required:
@@ -806,7 +806,7 @@ spec:
                   approvers:
                     description: |-
                       Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
-                      including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
+                      including those of ancestors. Removing or weakening one needs approval.
                     items:
                       description: Requires approvals from given people or machines for changes of given keys.
                       properties:
@@ -828,8 +828,8 @@ spec:
                           type: array
                         machines:
                           description: |-
-                            Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
-                            role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
+                            Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only
+                            the role `viewer`, and never count towards `minApprovers`. Default: false.
                           type: boolean
                         subjects:
                           description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
@@ -850,7 +850,7 @@ spec:
                     description: |-
                       Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
                       within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
-                      approval. Needs cluster version 4. Default: inherited, else false.
+                      approval. Default: inherited, else false.
                     nullable: true
                     type: boolean
                   channels:
@@ -898,8 +898,8 @@ spec:
                   protectInherited:
                     description: |-
                       Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-                      binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-                      in a cluster created at cluster version 3 or later, and false in an upgraded one.
+                      binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
+                      is true in a new cluster.
                     nullable: true
                     type: boolean
                   publish:
@@ -914,8 +914,7 @@ spec:
                   pullRequests:
                     description: |-
                       Counts the approvals of the merged pull requests behind a change, which the nodes verify with the forge. Not
-                      inherited. Setting or changing it needs approval. Needs cluster version 3. Default: only approvals in Confman
-                      count.
+                      inherited. Setting or changing it needs approval. Default: only approvals in Confman count.
                     nullable: true
                     properties:
                       branch:
@@ -962,8 +961,8 @@ spec:
                       repositoryId:
                         description: |-
                           The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-                          could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
-                          verify a pull request.
+                          could take after a rename or deletion. Default: the ID that the nodes find when they first verify a pull
+                          request.
                         format: int64
                         minimum: 0.0
                         type: integer
@@ -971,7 +970,7 @@ spec:
                         description: |-
                           Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
                           Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
-                          `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+                          `ConfigSet`'s spec. Excludes `configSet`. Default: `files` are manifests.
                         maxLength: 256
                         minLength: 1
                         nullable: true
@@ -989,8 +988,8 @@ spec:
                     type: boolean
                   rollback:
                     description: |-
-                      Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
-                      approval. Default: inherited, else `reviewed`.
+                      Whether a rollback needs approval. `instant`: a publisher or admin rolls one key back without approval. `reviewed`:
+                      it needs approval. Default: inherited, else `reviewed`.
                     enum:
                     - instant
                     - reviewed
@@ -1092,9 +1091,9 @@ spec:
                 type: object
               deletionPolicy:
                 description: |-
-                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
-                  config namespace if it is empty and deleting it needs no approval. Published values are never deleted. Default:
-                  `Retain`.
+                  What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
+                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
+                  namespace that stays keeps its roles. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -1215,7 +1214,7 @@ spec:
                     acceptDeploys:
                       description: |-
                         Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
-                        `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+                        `docs/reference/deploys.md`. Turning it on loosens governance. Default: false.
                       nullable: true
                       type: boolean
                     configMapName:
@@ -1535,6 +1534,7 @@ spec:
                   - reviewedDigest
                   - reviewer
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -2347,6 +2347,27 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              summary:
+                description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+                nullable: true
+                properties:
+                  ready:
+                    description: '`True` if the `Ready` condition is, otherwise `False`.'
+                    maxLength: 8
+                    type: string
+                  reason:
+                    description: The reason of the condition that says what is wrong or awaited, or else that of `Ready`.
+                    maxLength: 1024
+                    type: string
+                  state:
+                    description: 'Only for a `PublishRequest`: `status.state`, or `Waiting` or `Refused` while the nodes do not have the request.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                required:
+                - ready
+                - reason
+                type: object
               watch:
                 description: The `spec.watch` that is in effect.
                 nullable: true

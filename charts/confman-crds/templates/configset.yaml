@@ -21,10 +21,10 @@ spec:
     - jsonPath: .spec.namespaceRef.name
       name: Namespace
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+    - jsonPath: .status.summary.ready
       name: Ready
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - jsonPath: .status.summary.reason
       name: Reason
       type: string
     - jsonPath: .status.request
@@ -169,7 +169,7 @@ spec:
               expiresAfter:
                 description: |-
                   Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest
-                  activation. Needs cluster version 4. Default: never, or `1h` with `standby`.
+                  activation. Default: never, or `1h` with `standby`.
                 maxLength: 32
                 nullable: true
                 pattern: ^([0-9]+[dhms])+$
@@ -226,7 +226,7 @@ spec:
               standby:
                 description: |-
                   Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer
-                  can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
+                  can then activate it alone with `kubectl confman activate`.
                 maxLength: 63
                 nullable: true
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
@@ -242,12 +242,10 @@ spec:
               urgent:
                 description: |-
                   Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers
-                  could lift. Needs cluster version 4. Default: false.
+                  could lift. Default: false.
                 type: boolean
               values:
-                description: |-
-                  Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together, and before
-                  cluster version 6 at most 128 KiB per value.
+                description: Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -433,6 +431,27 @@ spec:
                 description: Last known state of the `PublishRequest` for the last edit.
                 nullable: true
                 type: string
+              summary:
+                description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+                nullable: true
+                properties:
+                  ready:
+                    description: '`True` if the `Ready` condition is, otherwise `False`.'
+                    maxLength: 8
+                    type: string
+                  reason:
+                    description: The reason of the condition that says what is wrong or awaited, or else that of `Ready`.
+                    maxLength: 1024
+                    type: string
+                  state:
+                    description: 'Only for a `PublishRequest`: `status.state`, or `Waiting` or `Refused` while the nodes do not have the request.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                required:
+                - ready
+                - reason
+                type: object
               warnings:
                 description: The warnings of the request for the last edit.
                 items:

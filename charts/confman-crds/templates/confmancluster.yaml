@@ -18,10 +18,10 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+    - jsonPath: .status.summary.ready
       name: Ready
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - jsonPath: .status.summary.reason
       name: Reason
       type: string
     - jsonPath: .spec.replicas
@@ -157,7 +157,7 @@ spec:
                         description: |-
                           Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
                           requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-                          Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+                          Default: false, which applies the limits only when a key is published.
                         type: boolean
                       days:
                         description: Minimum number of days to retain a version.
@@ -184,7 +184,7 @@ spec:
                       approvers:
                         description: |-
                           Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
-                          including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
+                          including those of ancestors. Removing or weakening one needs approval.
                         items:
                           description: Requires approvals from given people or machines for changes of given keys.
                           properties:
@@ -206,8 +206,8 @@ spec:
                               type: array
                             machines:
                               description: |-
-                                Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
-                                role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
+                                Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only
+                                the role `viewer`, and never count towards `minApprovers`. Default: false.
                               type: boolean
                             subjects:
                               description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
@@ -228,7 +228,7 @@ spec:
                         description: |-
                           Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
                           within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
-                          approval. Needs cluster version 4. Default: inherited, else false.
+                          approval. Default: inherited, else false.
                         nullable: true
                         type: boolean
                       channels:
@@ -276,8 +276,8 @@ spec:
                       protectInherited:
                         description: |-
                           Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-                          binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-                          in a cluster created at cluster version 3 or later, and false in an upgraded one.
+                          binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
+                          is true in a new cluster.
                         nullable: true
                         type: boolean
                       publish:
@@ -292,8 +292,7 @@ spec:
                       pullRequests:
                         description: |-
                           Counts the approvals of the merged pull requests behind a change, which the nodes verify with the forge. Not
-                          inherited. Setting or changing it needs approval. Needs cluster version 3. Default: only approvals in Confman
-                          count.
+                          inherited. Setting or changing it needs approval. Default: only approvals in Confman count.
                         nullable: true
                         properties:
                           branch:
@@ -340,8 +339,8 @@ spec:
                           repositoryId:
                             description: |-
                               The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-                              could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
-                              verify a pull request.
+                              could take after a rename or deletion. Default: the ID that the nodes find when they first verify a pull
+                              request.
                             format: int64
                             minimum: 0.0
                             type: integer
@@ -349,7 +348,7 @@ spec:
                             description: |-
                               Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
                               Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
-                              `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+                              `ConfigSet`'s spec. Excludes `configSet`. Default: `files` are manifests.
                             maxLength: 256
                             minLength: 1
                             nullable: true
@@ -367,8 +366,8 @@ spec:
                         type: boolean
                       rollback:
                         description: |-
-                          Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
-                          approval. Default: inherited, else `reviewed`.
+                          Whether a rollback needs approval. `instant`: a publisher or admin rolls one key back without approval. `reviewed`:
+                          it needs approval. Default: inherited, else `reviewed`.
                         enum:
                         - instant
                         - reviewed
@@ -471,12 +470,12 @@ spec:
                   forges:
                     description: |-
                       The Git hosts that `workflow.pullRequests` can name: at most 8. A forge is trusted to say who approved a pull
-                      request. Needs cluster version 3.
+                      request.
                     items:
                       description: A Git host that the nodes ask about pull requests.
                       properties:
                         bots:
-                          description: Up to 64 names of accounts that are never people, even with an alias, such as `renovate`. Needs cluster version 4.
+                          description: Up to 64 names of accounts that are never people, even with an alias, such as `renovate`.
                           items:
                             maxLength: 64
                             minLength: 1
@@ -529,7 +528,7 @@ spec:
                           description: |-
                             Map of up to 64 teams to groups, such as `acme/platform: group:platform`. A team's members count as people
                             without an alias, and have the group's roles when they review a pull request. This trusts whoever maintains the
-                            team. Needs cluster version 4.
+                            team.
                           maxProperties: 64
                           type: object
                         type:
@@ -556,8 +555,7 @@ spec:
                   groups:
                     description: |-
                       Which Kubernetes groups Confman considers, as up to 64 patterns such as `group:payments-*`; `*` matches any
-                      text. A user in more than 200 matching groups (64 at cluster version 1) cannot submit or review. Default: all
-                      but `system:*`.
+                      text. A user in more than 200 matching groups cannot submit or review. Default: all but `system:*`.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -713,8 +711,7 @@ spec:
                   preset:
                     description: |-
                       The platform that authenticates Kubernetes users, which decides the names that count as people; see
-                      `docs/security/platforms.md`. Clusters created by version 0.1 keep their legacy rules until this is set.
-                      Default: `Generic`.
+                      `docs/security/platforms.md`. A cluster that reports `LegacyRules` keeps them until this is set. Default: `Generic`.
                     enum:
                     - Generic
                     - EKS
@@ -2183,6 +2180,11 @@ spec:
                 description: Node image in use. It stays in effect while `spec.image` is omitted, also across operator upgrades.
                 nullable: true
                 type: string
+              lastBackupTime:
+                description: Time of the newest backup that a node has reported.
+                maxLength: 32
+                nullable: true
+                type: string
               leader:
                 description: Name of the leader's pod.
                 nullable: true
@@ -2360,6 +2362,7 @@ spec:
                   - reviewedDigest
                   - reviewer
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -2377,6 +2380,27 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              summary:
+                description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+                nullable: true
+                properties:
+                  ready:
+                    description: '`True` if the `Ready` condition is, otherwise `False`.'
+                    maxLength: 8
+                    type: string
+                  reason:
+                    description: The reason of the condition that says what is wrong or awaited, or else that of `Ready`.
+                    maxLength: 1024
+                    type: string
+                  state:
+                    description: 'Only for a `PublishRequest`: `status.state`, or `Waiting` or `Refused` while the nodes do not have the request.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                required:
+                - ready
+                - reason
+                type: object
               term:
                 description: The current Raft term.
                 format: int64

@@ -24,7 +24,7 @@ spec:
     - jsonPath: .spec.key
       name: Key
       type: string
-    - jsonPath: .status.state
+    - jsonPath: .status.summary.state
       name: State
       type: string
     - jsonPath: .status.countedApprovals
@@ -39,9 +39,8 @@ spec:
     - jsonPath: .spec.requestedBy.username
       name: Requested by
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+    - jsonPath: .status.summary.reason
       name: Reason
-      priority: 1
       type: string
     - jsonPath: .status.conditions[?(@.type=="Delivered")].reason
       name: Delivery
@@ -59,8 +58,8 @@ spec:
             properties:
               amends:
                 description: |-
-                  ID of the unpublished request of which this is the next revision: the UID of its object. If it is open, it is
-                  withdrawn. `kubectl confman amend` sets it. Needs cluster version 4.
+                  ID of the unpublished request of which this is the next revision: the UID of its object. If it is open, it
+                  is withdrawn. `kubectl confman amend` sets it.
                 maxLength: 64
                 minLength: 1
                 nullable: true
@@ -77,7 +76,7 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               binary:
-                description: 'The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.'
+                description: 'The value as bytes in base64: at most 1 MiB decoded.'
                 maxLength: 1398104
                 nullable: true
                 type: string
@@ -89,7 +88,7 @@ spec:
                   description: The change of one key in a change set.
                   properties:
                     binary:
-                      description: 'The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.'
+                      description: 'The value as bytes in base64: at most 1 MiB decoded.'
                       maxLength: 1398104
                       nullable: true
                       type: string
@@ -109,14 +108,14 @@ spec:
                       type: object
                     expectedVersion:
                       description: |-
-                        The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
-                        the version that deleted the key. Default: the live version at submission.
+                        The live version that the change is based on; 0 if the key must not exist. It can also be the version that
+                        deleted the key. Default: the live version at submission.
                       format: int64
                       minimum: 0.0
                       nullable: true
                       type: integer
                     json:
-                      description: 'The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.'
+                      description: 'The value as JSON text, kept exactly as written: at most 1 MiB.'
                       maxLength: 1048576
                       minLength: 1
                       nullable: true
@@ -140,7 +139,7 @@ spec:
                       pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
                       type: string
                     text:
-                      description: 'The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.'
+                      description: 'The value as a string: at most 1 MiB.'
                       maxLength: 1048576
                       nullable: true
                       type: string
@@ -188,16 +187,16 @@ spec:
                 type: object
               expectedRevision:
                 description: |-
-                  The content revision that the config namespace must still have: a later change of any of its keys supersedes the
-                  request. `kubectl confman restore` sets it. Needs cluster version 3. Default: only the request's keys are checked.
+                  The content revision that the config namespace must still have: a later change of any of its keys supersedes
+                  the request. `kubectl confman restore` sets it. Default: only the request's keys are checked.
                 format: int64
                 minimum: 0.0
                 nullable: true
                 type: integer
               expectedVersion:
                 description: |-
-                  The live version that the change is based on; 0 if the key must not exist. From cluster version 3 it can also be
-                  the version that deleted the key. Default: the live version at submission.
+                  The live version that the change is based on; 0 if the key must not exist. It can also be the version that
+                  deleted the key. Default: the live version at submission.
                 format: int64
                 minimum: 0.0
                 nullable: true
@@ -205,13 +204,13 @@ spec:
               expiresAfter:
                 description: |-
                   Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest
-                  activation. Needs cluster version 4. Default: never, or `1h` with `standby`.
+                  activation. Default: never, or `1h` with `standby`.
                 maxLength: 32
                 nullable: true
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               json:
-                description: 'The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.'
+                description: 'The value as JSON text, kept exactly as written: at most 1 MiB.'
                 maxLength: 1048576
                 minLength: 1
                 nullable: true
@@ -242,7 +241,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               operation:
-                description: '`Put` a new value, `Delete` the key, or `Rollback` to an earlier version.'
+                description: '`Put` a new value, `Delete` the key, or `Rollback` to an earlier version. Default: `Put`.'
                 enum:
                 - Put
                 - Delete
@@ -313,7 +312,7 @@ spec:
                 - username
                 type: object
               reverts:
-                description: ID of the published request that this one takes back. `kubectl confman revert` sets it. Needs cluster version 7.
+                description: ID of the published request that this one takes back. `kubectl confman revert` sets it.
                 maxLength: 64
                 minLength: 1
                 nullable: true
@@ -327,13 +326,13 @@ spec:
               standby:
                 description: |-
                   Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer
-                  can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
+                  can then activate it alone with `kubectl confman activate`.
                 maxLength: 63
                 nullable: true
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                 type: string
               text:
-                description: 'The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.'
+                description: 'The value as a string: at most 1 MiB.'
                 maxLength: 1048576
                 nullable: true
                 type: string
@@ -354,7 +353,7 @@ spec:
               urgent:
                 description: |-
                   Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers
-                  could lift. Needs cluster version 4. Default: false.
+                  could lift. Default: false.
                 type: boolean
               value:
                 description: The new value, as any JSON.
@@ -366,10 +365,10 @@ spec:
             x-kubernetes-validations:
             - message: 'spec is immutable: what people review must not change; make a new request, or keep the value in a ConfigSet'
               rule: self == oldSelf
-            - message: give either key and operation, or changes
-              rule: 'has(self.changes) ? !has(self.key) && !has(self.operation) && !has(self.expectedVersion) : has(self.key) && has(self.operation)'
+            - message: give either key or changes
+              rule: 'has(self.changes) ? !has(self.key) && !has(self.operation) && !has(self.expectedVersion) : has(self.key)'
             - message: operation Put takes exactly one of value, json, text, binary, secretRef and draft; Delete and Rollback take none of them
-              rule: '[has(self.text), has(self.json), has(self.binary), has(self.secretRef), has(self.draft)].filter(given, given).size() <= (has(self.operation) && self.operation == ''Put'' ? 1 : 0)'
+              rule: '[has(self.text), has(self.json), has(self.binary), has(self.secretRef), has(self.draft)].filter(given, given).size() <= (has(self.key) && (!has(self.operation) || self.operation == ''Put'') ? 1 : 0)'
             - message: toVersion is the version that operation Rollback goes back to; no other operation has one
               rule: has(self.toVersion) == (has(self.operation) && self.operation == 'Rollback')
           status:
@@ -751,6 +750,7 @@ spec:
                   - reviewedDigest
                   - reviewer
                   type: object
+                  x-kubernetes-map-type: atomic
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
@@ -763,6 +763,27 @@ spec:
                 maxLength: 32
                 nullable: true
                 type: string
+              summary:
+                description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
+                nullable: true
+                properties:
+                  ready:
+                    description: '`True` if the `Ready` condition is, otherwise `False`.'
+                    maxLength: 8
+                    type: string
+                  reason:
+                    description: The reason of the condition that says what is wrong or awaited, or else that of `Ready`.
+                    maxLength: 1024
+                    type: string
+                  state:
+                    description: 'Only for a `PublishRequest`: `status.state`, or `Waiting` or `Refused` while the nodes do not have the request.'
+                    maxLength: 32
+                    nullable: true
+                    type: string
+                required:
+                - ready
+                - reason
+                type: object
               undoUntil:
                 description: |-
                   End of the undo window of a published request. The undo becomes impossible earlier if one of the request's keys
@@ -853,7 +874,7 @@ spec:
                 type: array
             type: object
             x-kubernetes-validations:
-            - message: a review cannot be removed
+            - message: a review cannot be removed; with kubectl apply, each reviewer needs a --field-manager of their own
               rule: '!has(oldSelf.reviews) || (has(self.reviews) && oldSelf.reviews.all(o, self.reviews.exists(n, n.reviewer == o.reviewer)))'
             - message: the request is decided; its reviews stay as they are, except for an Undo within its undo window
               rule: '!has(oldSelf.state) || !(oldSelf.state in [''Published'', ''Rejected'', ''Withdrawn'', ''Superseded'']) || !has(oldSelf.reviews) || (has(self.reviews) && (self.reviews == oldSelf.reviews || (has(oldSelf.undoUntil) && !has(oldSelf.undone) && self.reviews.all(n, n.decision == ''Undo'' || n in oldSelf.reviews))))'
