@@ -8,6 +8,7 @@
 mod approver_rules;
 mod compute;
 mod fingerprint;
+pub(crate) mod instant_rollback;
 mod protection;
 mod request;
 mod shields;

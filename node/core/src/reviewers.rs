@@ -18,7 +18,6 @@ use crate::publish_request::{
 use crate::review_rules::ApproverRule;
 
 mod counting;
-pub(crate) mod instant_rollback;
 pub(crate) mod machines;
 mod own_approval;
 pub(crate) mod unreviewed;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Edit, Effect, KeyEffect, ViewEffect};
+use super::{Edit, Effect, KeyEffect, ViewEffect, instant_rollback};
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
@@ -14,7 +14,7 @@ use crate::namespace::{ConfigNamespace, SettingsField};
 use crate::obstacles::authorized_subjects;
 use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequestState, RequiredRule, Subject};
 use crate::reviewers::unreviewed::needs_no_review;
-use crate::reviewers::{could_lift_freeze, instant_rollback, is_submitted_by_machine};
+use crate::reviewers::{could_lift_freeze, is_submitted_by_machine};
 use crate::state::StateView;
 
 impl PublishRequest {

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use super::instant_rollback;
 use crate::access::Action;
 use crate::identity::Identity;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
@@ -40,7 +39,7 @@ pub(crate) fn needs_no_review(request: &PublishRequest, lineage: &[Arc<ConfigNam
     let may_act_alone = match request.subject {
         Subject::Governance(_) => governs_alone(),
         Subject::Key(_) if request.is_instant_rollback() => {
-            request.keys().all(|key| instant_rollback::is_enabled_for(key, lineage))
+            effective_workflow(iter_lineage(lineage)).allows_instant_rollback()
                 && may_requester(request, Action::Rollback, lineage, identity)
         }
         Subject::Key(_) => {

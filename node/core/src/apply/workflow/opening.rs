@@ -21,7 +21,7 @@ use crate::apply::validation::{ValidationTarget, check_protected, check_verdict,
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
-use crate::effect::{Edit, Effect};
+use crate::effect::{Edit, Effect, instant_rollback};
 use crate::entry::{Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{effective_workflow, is_authorized, iter_lineage};
@@ -32,7 +32,7 @@ use crate::publish_request::{
     KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Requirements, StepKind,
     Subject, spec_digest,
 };
-use crate::reviewers::{instant_rollback, is_by_person, required_approval_count};
+use crate::reviewers::{is_by_person, required_approval_count};
 use crate::state::{Change, StateView};
 use crate::unsettled::{Changed, History};
 use crate::value::ConfigValue;

@@ -14,10 +14,9 @@ use crate::apply::validation::{ValidationTarget, check_protected, check_verdict}
 use crate::apply::workflow::opening::{Submission, load_rollback_target, open_request};
 use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final};
 use crate::audit::AuditAction;
-use crate::effect::Edit;
+use crate::effect::{Edit, instant_rollback};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec, Terms};
-use crate::reviewers::instant_rollback;
 use crate::state::StateView;
 use crate::webhook::WebhookEvent;
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use super::{Effect, ViewEffect, is_protected};
 use crate::cluster::ClusterRecord;
-use crate::effect::{Effect, ViewEffect, is_protected};
 use crate::entry::Version;
 use crate::ids::ConfigKey;
 use crate::namespace::{ConfigNamespace, approver_rules, effective_workflow, iter_lineage};
@@ -30,7 +30,7 @@ pub(crate) fn is_enabled_for(key: &ConfigKey, lineage: &[Arc<ConfigNamespace>]) 
 /// A rollback may restore only values that every protected namespace it changes has approved. So it needs review if it
 /// reveals an inherited value, if the restored version had too few `approvals`, if an approver rule applies, or if a
 /// final key would override a descendant's value.
-pub(crate) fn effect_needs_review(effect: &Effect, approvals: usize, cluster: &ClusterRecord) -> bool {
+pub(super) fn effect_needs_review(effect: &Effect, approvals: usize, cluster: &ClusterRecord) -> bool {
     let reveals_inherited_value =
         |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
     let own = effect.own_view();
