@@ -12,8 +12,8 @@ use crate::publish_request::{NamespaceRef, RequestedBy, Warning};
 use crate::review_rules::PullRequestStatus;
 use crate::rollout_status::Delivery;
 use crate::schema;
-use crate::terms::{Terms, with_terms};
 use crate::summary::StatusSummary;
+use crate::terms::{Terms, with_terms};
 use crate::validation::byte_limit;
 
 with_terms! {

@@ -13,7 +13,10 @@ const MAX_ROLE_BYTES: usize = 512;
 
 pub(super) fn on_delete(request: &AdmissionRequest<'_>) -> Result<Mutation, Denial> {
     let stored: ConfigNamespace = parse(require_object(request.old_object)?)?;
-    let warnings = Vec::from_iter(rollout_warning(&stored).into_iter().chain(access_warning(&stored)));
+    let warnings: Vec<_> = rollout_warning(&stored)
+        .into_iter()
+        .chain(access_warning(&stored))
+        .collect();
     Ok(Mutation {
         patch: Vec::new(),
         warning: (!warnings.is_empty()).then(|| warnings.join(". ")),

@@ -28,7 +28,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 const FIRST_STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A review that is applied again within this many milliseconds is the same review.
-const RESEND_WINDOW_MS: u64 = 3000;
+const RESEND_WINDOW_MS: u64 = 10_000;
 
 pub(super) struct GovernanceWrite<'a, K> {
     pub(super) new: &'a ObjectMeta,
@@ -248,8 +248,8 @@ pub(super) fn keep_stamp_if_resent(
     let is_recent = super::signer::now().as_millis().abs_diff(stamped_at.as_millis()) < RESEND_WINDOW_MS;
     // The plugin names no field manager, and sends each review once.
     let may_resend = request.field_manager().is_some() && review.reviewer == request.user_info.username;
-    let is_resent = may_resend && is_recent && unstamped == *review;
-    is_resent.then(|| PatchOp::set(format!("/status/reviews/{index}/stamp"), json!(stamp)))
+    let is_same_review = may_resend && is_recent && unstamped == *review;
+    is_same_review.then(|| PatchOp::set(format!("/status/reviews/{index}/stamp"), json!(stamp)))
 }
 
 /// Denies a review that a node would reject, so that the reviewer gets an immediate, clear error.

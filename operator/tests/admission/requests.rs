@@ -76,23 +76,25 @@ async fn dry_run_allows_missing_referenced_objects() {
 #[tokio::test(flavor = "multi_thread")]
 async fn request_may_precede_its_config_namespace_unless_the_cluster_is_ambiguous() {
     let world = World::new().await;
-    let early = |name: &str, mut spec: serde_json::Value| {
+    let early = |kind: &str, name: &str, mut spec: serde_json::Value| {
         spec["namespaceRef"] = json!({"name": "later"});
-        json!({"metadata": {"name": name}, "spec": spec}).to_string()
+        json!({"apiVersion": "confman.io/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec}).to_string()
     };
-    for (plural, spec) in [
-        ("publishrequests", valid_request_spec()),
-        ("configsets", json!({"values": {"a": 1}})),
+    for (kind, plural, spec) in [
+        ("PublishRequest", "publishrequests", valid_request_spec()),
+        ("ConfigSet", "configsets", json!({"values": {"a": 1}})),
     ] {
-        let warnings = world.create_with_warnings("ada", plural, early("early", spec)).await;
+        let warnings = world
+            .create_with_warnings("ada", plural, early(kind, "early", spec))
+            .await;
         assert!(warnings.contains("no ConfigNamespace later yet"), "{warnings}");
     }
     let second = json!({"rootAdmins": ["user:ada", "user:bob"]});
     let created = world.create("admin", "confmanclusters", "second", second).await;
     created.expect("a second cluster");
-    let ambiguous = world
-        .post("ada", "publishrequests", early("ambiguous", valid_request_spec()), "")
-        .await;
+    let mut spec = valid_request_spec();
+    spec["namespaceRef"]["name"] = json!("later");
+    let ambiguous = world.create("ada", "publishrequests", "ambiguous", spec).await;
     assert_denied(ambiguous, "create it first");
 }
 

@@ -508,8 +508,10 @@ mod tests {
             let cluster = ConfmanCluster::new("demo", serde_json::from_value(spec).expect("a spec"));
             json!(init_container(&cluster, &Container::default(), "recover", Vec::new()).env)
         };
+        let file = "/etc/confman/bootstrap/declared-access.json.gz";
+        let access = json!({"name": "CONFMAN_DECLARED_ACCESS", "value": file});
         let variable = json!({"name": "CONFMAN_ROOT_ADMINS", "value": "user:CN=bob$$,O=corp\nuser:ada"});
-        assert_eq!(passed("user:CN=bob$,O=corp"), json!([variable]));
-        assert_eq!(passed("bob"), json!([]));
+        assert_eq!(passed("user:CN=bob$,O=corp"), json!([access, variable]));
+        assert_eq!(passed("bob"), json!([access]));
     }
 }

@@ -69,16 +69,16 @@ fn specs() -> Vec<(&'static str, Value)> {
 }
 
 /// Removes what the second client port and the mesh's port have since added. A pod gets the former when it is replaced
-/// for another reason, and only the `NetworkPolicy` has the latter.
-fn remove_second_port(value: &mut Value) {
+/// for another reason, and only the `NetworkPolicy` has the latter. The declared access matters only to a new recovery.
+fn remove_later_additions(value: &mut Value) {
     if let Value::Array(items) = value {
-        let names = ["https", "https-tls", "CONFMAN_HTTPS_TLS_DIR"];
+        let names = ["https", "https-tls", "CONFMAN_HTTPS_TLS_DIR", "CONFMAN_DECLARED_ACCESS"];
         items.retain(|item| {
             item["port"] != 8443 && item["port"] != 15008 && !names.contains(&item["name"].as_str().unwrap_or_default())
         });
-        items.iter_mut().for_each(remove_second_port);
+        items.iter_mut().for_each(remove_later_additions);
     } else if let Value::Object(fields) = value {
-        fields.values_mut().for_each(remove_second_port);
+        fields.values_mut().for_each(remove_later_additions);
     }
 }
 
@@ -124,7 +124,7 @@ fn resources_and_digests_match_first_release() {
             http.expect("a port").remove("appProtocol");
             objects.retain(|object| cluster.spec.tls.is_some() || object.name_any() != "demo-server-ca");
             let mut objects = json!(objects);
-            remove_second_port(&mut objects);
+            remove_later_additions(&mut objects);
             let objects = Digest::of_canonical(&objects);
             lines.push(format!(
                 "{name}, {stage}: {} {objects}",
