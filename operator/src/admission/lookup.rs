@@ -126,8 +126,9 @@ impl ApiServerLookup {
         let found = async {
             let name = &spec.namespace_ref.name;
             let namespace = match self.get_config_namespace(&request.namespace, name).await {
-                // Objects may arrive in any order, as long as it is clear which cluster the stamp is for.
-                Err(missing) if missing.is_conflict() => {
+                // Manifests may arrive in any order, as long as it is clear which cluster the stamp is for. The plugin
+                // names no field manager, and relies on the denial to report a misspelt name.
+                Err(missing) if missing.is_conflict() && request.field_manager().is_some() => {
                     let cluster = self.find_only_cluster(&request.namespace).await?.ok_or(missing)?;
                     request.warning.get_or_init(|| {
                         format!("spec.namespaceRef.name: there is no ConfigNamespace {name} yet; this waits for it")

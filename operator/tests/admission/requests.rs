@@ -85,7 +85,11 @@ async fn request_may_precede_its_config_namespace_unless_the_cluster_is_ambiguou
         ("ConfigSet", "configsets", json!({"values": {"a": 1}})),
     ] {
         let warnings = world
-            .create_with_warnings("ada", plural, early(kind, "early", spec))
+            .create_with_warnings(
+                "ada",
+                &format!("{plural}?fieldManager=kubectl"),
+                early(kind, "early", spec),
+            )
             .await;
         assert!(warnings.contains("no ConfigNamespace later yet"), "{warnings}");
     }
@@ -94,7 +98,8 @@ async fn request_may_precede_its_config_namespace_unless_the_cluster_is_ambiguou
     created.expect("a second cluster");
     let mut spec = valid_request_spec();
     spec["namespaceRef"]["name"] = json!("later");
-    let ambiguous = world.create("ada", "publishrequests", "ambiguous", spec).await;
+    let text = json!({"metadata": {"name": "ambiguous"}, "spec": spec}).to_string();
+    let ambiguous = world.post("ada", "publishrequests", text, "fieldManager=kubectl").await;
     assert_denied(ambiguous, "create it first");
 }
 
@@ -201,6 +206,10 @@ async fn invalid_request_error_names_field() {
         (
             json!({"reason": "x".repeat(2049)}),
             "spec.reason: it has 2049 bytes, the limit is 2048",
+        ),
+        (
+            json!({"namespaceRef": {"name": "nowhere"}}),
+            "spec.namespaceRef.name: there is no ConfigNamespace nowhere",
         ),
     ];
     for (change, named) in cases {
