@@ -264,8 +264,13 @@ fn only_admins_may_declare_namespaces() {
 }
 
 #[test]
-fn inserted_intermediate_namespace_may_only_tighten() {
-    let mut world = World::new();
+fn inserted_intermediate_namespace_may_only_tighten_without_approval() {
+    check_inserted_namespace(World::new(), "ok", "pending");
+    // The log of cluster version 7 has refusals, which must replay.
+    check_inserted_namespace(World::created_at(7, workflow(1)), "Forbidden", "LooseningNeedsApproval");
+}
+
+fn check_inserted_namespace(mut world: World, without_role_below: &str, loosening: &str) {
     world.add_namespace("/a", governance(&[(Role::Admin, &["ann"])]));
     let alone = Governance {
         inherit: false,
@@ -284,9 +289,9 @@ fn inserted_intermediate_namespace_may_only_tighten() {
     let between = [
         ("root", governance(&[]), "ok"),
         ("root", stricter, "ok"),
-        ("ann", governance(&[]), "Forbidden"),
-        ("root", with_viewer, "LooseningNeedsApproval"),
-        ("root", cut, "LooseningNeedsApproval"),
+        ("ann", governance(&[]), without_role_below),
+        ("root", with_viewer, loosening),
+        ("root", cut, loosening),
     ];
     for (name, governance, expected) in between {
         let declared = world.clone().declare(name, "/a/b", "b", governance.clone());
