@@ -189,7 +189,11 @@ async fn one_recipe_approves_repeats_and_rejects_requests() {
 
     kubectl.apply("ada", red, &put("payments", "colour", "red"));
     kubectl.wait_row(red, "PendingReview").await;
-    kubectl.run("bob", "confman approve red --yes --comment Lovely");
+    let digest = &kubectl.status(red)["digest"];
+    kubectl.run(
+        "bob",
+        &format!("confman approve red --yes --digest {digest} --comment Lovely"),
+    );
     kubectl.review("bob", red, "Reject");
     kubectl.wait_row(red, "Rejected").await;
     assert_eq!(
