@@ -16,6 +16,7 @@ use crate::change::sensitive;
 use crate::change::value::RequestArgs;
 use crate::client::connection::Connection;
 use crate::client::nodes::NodeConnection;
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::{print_notice, warnings};
@@ -237,6 +238,20 @@ async fn delete_if_rejected(connection: &Connection, name: &str) {
     }
 }
 
+/// Whether `existing` is open and would do what a new request would. Someone else's rollback may wait for an approval
+/// that the caller's does not need.
+async fn can_reuse(connection: &Connection, existing: &PublishRequest) -> Result<bool, Failure> {
+    if is_final(existing) || is_submission_rejected(existing) {
+        return Ok(false);
+    }
+    if existing.spec.to_version.is_none() {
+        return Ok(true);
+    }
+    let caller = Box::pin(KubernetesUser::current(connection)).await?;
+    let requester = existing.spec.requested_by.as_ref();
+    Ok(requester.is_some_and(|requester| caller.is_same_user(&requester.username)))
+}
+
 /// Creates the object under its content-derived name, and returns the name and whether the object is new. An open
 /// request with that name is reused; a finished or rejected one leads to a numbered name.
 async fn create_or_reuse(connection: &Connection, mut request: PublishRequest) -> Result<(String, bool), Failure> {
@@ -248,7 +263,7 @@ async fn create_or_reuse(connection: &Connection, mut request: PublishRequest) -
             Ok(_) => return Ok((name, true)),
             Err(kube::Error::Api(status)) if status.code == 409 && status.reason == "AlreadyExists" => {
                 let existing = connection.get_request(&name).await?;
-                if !is_final(&existing) && !is_submission_rejected(&existing) {
+                if can_reuse(connection, &existing).await? {
                     print_notice(&format!("{name} already requests this change"));
                     return Ok((name, false));
                 }
