@@ -228,10 +228,10 @@ async fn review_successive_changes(object: &str, path: &str, settled: &str, gran
     kubectl.edit("platform", object, &grant("user:first"));
     kubectl.wait_row(object, "WaitingForReviews").await;
     let entry = kubectl.review_entry("bob", object, "Approve");
-    let patch = json!([{"op": "add", "path": "/status/reviews/-", "value": entry}]);
+    let addition = json!([{"op": "add", "path": "/status/reviews/-", "value": entry}]);
     kubectl.run(
         "bob",
-        &format!("patch {object} --subresource=status --type=json -p '{patch}'"),
+        &format!("patch {object} --subresource=status --type=json -p '{addition}'"),
     );
     kubectl.wait_row(object, settled).await;
 
