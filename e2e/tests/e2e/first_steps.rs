@@ -136,11 +136,10 @@ fn refused_read_does_not_count_as_a_fetch() -> anyhow::Result<()> {
 #[test]
 fn whoami_lists_the_working_keys_that_a_person_issued() -> anyhow::Result<()> {
     let shell = Shell::start()?;
-    shell.run(
-        r#"issue() { curl -fsS -H "$1" -H 'Content-Type: application/json' "$url/keys" -d '{"name": "'$2'", "environment": "dev"}'; }
+    let issue_keys = r#"issue() { curl -fsS -H "$1" -H 'Content-Type: application/json' "$url/keys" -d '{"name": "'$2'", "environment": "dev"}'; }
         issue "$BOB" bobs-live; issue "$BOB" bobs-revoked; issue "$ADA" adas-live
-        curl -fsS -H "$BOB" -X DELETE "$url/keys/bobs-revoked""#,
-    )?;
+        curl -fsS -H "$BOB" -X DELETE "$url/keys/bobs-revoked""#;
+    shell.run(issue_keys)?;
     let screen = shell.run("ada whoami --as user:dev/bob")?;
     assert!(screen.contains("keys revoke bobs-live"), "{screen}");
     assert!(

@@ -134,8 +134,8 @@ fn describe_full_temporary<V: Snapshot>(view: &V, path: &NamespacePath) -> Resul
     Ok((count >= MAX_TEMPORARY_VALUES).then(|| {
         format!(
             "{path} has {count} temporary values, including those in open requests, and the limit temporary-values is \
-             {MAX_TEMPORARY_VALUES}; wait until some expire, or end some with `kubectl confman undo` or `kubectl confman \
-             withdraw`. Urgent requests are still accepted"
+             {MAX_TEMPORARY_VALUES}; wait until some expire, or end some with `kubectl confman undo` or `kubectl \
+             confman withdraw`. Urgent requests are still accepted"
         )
     }))
 }

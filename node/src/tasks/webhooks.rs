@@ -228,7 +228,8 @@ impl WebhookDispatcher {
         });
         let secrets = usable.map_err(|error| {
             let namespace = &delivery.namespace;
-            tracing::warn!(%namespace, webhook = %delivery.target, error = with_causes(&error), "a webhook secret cannot be used");
+            tracing::warn!(%namespace, webhook = %delivery.target, error = with_causes(&error),
+                "a webhook secret cannot be used");
             PrepareError::Failed(FailureCause::SecretUnusable)
         })?;
         let body = details.body_with_link(target.format, self.inner.console_url.as_deref());

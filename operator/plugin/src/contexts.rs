@@ -133,8 +133,8 @@ pub(crate) fn reject_single_cluster_options(options: &Options, flags: &str) -> R
         return Ok(());
     }
     Err(FailureKind::Usage.with_message(format!(
-        "{flags} cannot be used with {}.\nEach cluster is reached through its context, with a port-forward and your Kubernetes \
-         login there: remove the option, or unset its variable",
+        "{flags} cannot be used with {}.\nEach cluster is reached through its context, with a port-forward and your \
+         Kubernetes login there: remove the option, or unset its variable",
         given.join(" or ")
     )))
 }

@@ -105,17 +105,19 @@ pub(crate) fn kube_failure(action: &str, error: &kube::Error) -> Failure {
     let message = &status.message;
     match status.code {
         401 => FailureKind::Rejected.with_message(format!(
-            "cannot {action}: the API server rejected your credentials ({message}).\nLog in again; `kubectl auth whoami` must work"
+            "cannot {action}: the API server rejected your credentials ({message}).\nLog in again; `kubectl auth \
+             whoami` must work"
         )),
         403 | 422 if let Some(advice) = rbac::refusal_advice(message) => {
             // The lines after the first list every rule of a role that could not be bound.
             let refusal = message.lines().next().unwrap_or_default().trim_end_matches(':');
             FailureKind::Rejected.with_message(format!("cannot {action}: {refusal}.\n{advice}"))
         }
-        404 if message.contains("could not find the requested resource") || message.contains("page not found") => FailureKind::NotFound
-            .with_message(format!(
+        404 if message.contains("could not find the requested resource") || message.contains("page not found") => {
+            FailureKind::NotFound.with_message(format!(
                 "cannot {action}: Confman is not installed in this Kubernetes.\nChoose another one with --context"
-            )),
+            ))
+        }
         404 => FailureKind::NotFound.with_message(format!("cannot {action}: {message}")),
         400..=499 => FailureKind::Rejected.with_message(format!("cannot {action}: {message}")),
         _ => FailureKind::Runtime.with_message(format!("cannot {action}: the API server failed: {message}")),

@@ -149,8 +149,8 @@ impl Files {
             self.format.is_some() || self.as_key.is_some() || self.flatten.is_some() || self.charset.is_some();
         if changes_entries || !self.from_file.is_empty() {
             return Err(FailureKind::Usage.with_message(format!(
-                "ConfigMap {name} is a projection, so its entries are submitted as they are.\nLeave out --from-file, --format, \
-                 --key, --flatten and --charset"
+                "ConfigMap {name} is a projection, so its entries are submitted as they are.\nLeave out --from-file, \
+                 --format, --key, --flatten and --charset"
             )));
         }
         self.parse_files(&to_files(name, content))

@@ -138,8 +138,9 @@ impl GovernedRef {
             "namespace" | "confignamespace" | "cns" => Ok(Some(Self::Namespace(name.to_owned()))),
             "cluster" | "confmancluster" | "cmc" => Ok(Some(Self::Cluster(name.to_owned()))),
             _ => Err(FailureKind::Usage.with_message(format!(
-                "{text} is neither a publish request, which is named without a slash, nor namespace/NAME or cluster/NAME, whose \
-                 governance can be reviewed.\n`{KUBECTL_CONFMAN} review` lists what awaits your review"
+                "{text} is neither a publish request, which is named without a slash, nor namespace/NAME or \
+                 cluster/NAME, whose governance can be reviewed.\n`{KUBECTL_CONFMAN} review` lists what awaits your \
+                 review"
             ))),
         }
     }
@@ -255,8 +256,8 @@ impl GovernanceDiff {
     ) -> Result<Self, Failure> {
         if found.digest.to_string() != pending.digest {
             return Err(FailureKind::Integrity.with_message(format!(
-                "{qualified_name}: its status requests approval of {}, but publish request {} is {}.\nSomebody or something has altered it. \
-                 Approve nothing, and tell the cluster's administrators",
+                "{qualified_name}: its status requests approval of {}, but publish request {} is {}.\nSomebody or \
+                 something has altered it. Approve nothing, and tell the cluster's administrators",
                 pending.digest, pending.request_id, found.digest
             )));
         }
@@ -314,7 +315,8 @@ impl GovernanceDiff {
 
 pub(crate) fn nothing_pending_error(qualified_name: &str) -> Failure {
     FailureKind::NotFound.with_message(format!(
-        "{qualified_name} has no pending governance change: its spec is applied, or was rejected.\n`{KUBECTL_CONFMAN} status` says which"
+        "{qualified_name} has no pending governance change: its spec is applied, or was rejected.\n`{KUBECTL_CONFMAN} \
+         status` says which"
     ))
 }
 

@@ -225,7 +225,10 @@ fn describe_conflicts(name: &str, conflicts: &Conflicts) -> Vec<String> {
     }
     if !conflicts.kept.is_empty() {
         let keys = list_keys(&conflicts.kept);
-        notes.push(format!("In {keys} of ConfigMap {name}, a kill switch or temporary change overrides lines of this deploy until it ends"));
+        notes.push(format!(
+            "In {keys} of ConfigMap {name}, a kill switch or temporary change overrides lines of this deploy until it \
+             ends"
+        ));
     }
     notes
 }

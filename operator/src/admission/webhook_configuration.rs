@@ -34,7 +34,8 @@ async fn inject_into(client: &Client, name: &str, ca_pem: &str) -> anyhow::Resul
             current_bundle.map(|bundle| bundle.0.as_slice()) != Some(ca_bytes)
         })
         .map(|(index, _)| {
-            json!({"op": "add", "path": format!("/webhooks/{index}/clientConfig/caBundle"), "value": STANDARD.encode(ca_bytes)})
+            json!({"op": "add", "path": format!("/webhooks/{index}/clientConfig/caBundle"),
+                "value": STANDARD.encode(ca_bytes)})
         })
         .collect();
     if patch.is_empty() {

@@ -105,8 +105,8 @@ impl AdmissionGuards {
         self.violation().or_else(|| {
             self.excluded_namespaces.read().contains(namespace).then(|| {
                 format!(
-                    "the namespaceSelector of MutatingWebhookConfiguration {WEBHOOK_CONFIGURATION} excludes Kubernetes namespace {namespace}, \
-                     so nothing is relayed from there. Use another namespace"
+                    "the namespaceSelector of MutatingWebhookConfiguration {WEBHOOK_CONFIGURATION} excludes Kubernetes \
+                     namespace {namespace}, so nothing is relayed from there. Use another namespace"
                 )
             })
         })

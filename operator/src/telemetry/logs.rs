@@ -31,7 +31,10 @@ pub fn init() -> anyhow::Result<()> {
 fn build_filter(directives: &str) -> anyhow::Result<EnvFilter> {
     let directives = if directives.is_empty() { "info" } else { directives };
     EnvFilter::try_new(format!("{BASE_DIRECTIVE},{directives}")).with_context(|| {
-        format!("{FILTER_VARIABLE} is {directives:?}, which is not a valid log filter: use info, or warn,confman_operator=debug")
+        format!(
+            "{FILTER_VARIABLE} is {directives:?}, which is not a valid log filter: use info, or \
+             warn,confman_operator=debug"
+        )
     })
 }
 

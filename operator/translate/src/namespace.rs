@@ -276,9 +276,18 @@ mod tests {
             r#","workflow":{"maxUndoWindow":"1h"}"#,
             r#","workflow":{"approvers":[{"keys":["a"],"subjects":["group:dba"]}]}"#,
             r#","workflow":{"approvers":[{"keys":["a"],"subjects":["group:dba"],"count":2}]}"#,
-            r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","repositoryId":1,"branch":"main","files":["a"]}}"#,
-            r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","repositoryId":2,"branch":"main","files":["a"]}}"#,
-            r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","repositoryId":2,"branch":"main","files":["a"],"valuesPath":"a"}}"#,
+            concat!(
+                r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","#,
+                r#""repositoryId":1,"branch":"main","files":["a"]}}"#
+            ),
+            concat!(
+                r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","#,
+                r#""repositoryId":2,"branch":"main","files":["a"]}}"#
+            ),
+            concat!(
+                r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","#,
+                r#""repositoryId":2,"branch":"main","files":["a"],"valuesPath":"a"}}"#
+            ),
         ]
         .map(|extra| governance_digest(&spec(extra)).expect("a valid spec"));
         assert_eq!(BTreeSet::from(digests).len(), digests.len());

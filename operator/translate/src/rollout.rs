@@ -228,8 +228,8 @@ pub fn soak_warning(spec: &ConfigNamespaceSpec) -> Option<String> {
     let window = Period::parse(spec.workflow.as_ref()?.default_undo_window.as_deref()?).ok()?;
     (Period::ZERO < window && window <= soak).then(|| {
         format!(
-            "spec.workflow.defaultUndoWindow: {window} would end during a rollout, whose stages soak for {soak}. Lengthen it, or \
-             requests with autoUndo need their own undoWindow"
+            "spec.workflow.defaultUndoWindow: {window} would end during a rollout, whose stages soak for {soak}. \
+             Lengthen it, or requests with autoUndo need their own undoWindow"
         )
     })
 }

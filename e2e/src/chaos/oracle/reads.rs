@@ -77,11 +77,16 @@ fn check_not_stale(
     let read_version = live.map_or_else(
         || {
             let came_later = |change: &StoredVersion| {
-                let wrote_change = |outcome: &Outcome| matches!(outcome, Outcome::Written { version, .. } if *version == change.version);
+                let wrote_change = |outcome: &Outcome| {
+                    matches!(outcome, Outcome::Written { version, .. }
+                        if *version == change.version)
+                };
                 let mut later = operations.iter().filter(|other| operation.is_before(other));
                 later.any(|other| wrote_change(&other.outcome))
             };
-            let deletions = changes.iter().filter(|change| change.value.is_none() && !came_later(change));
+            let deletions = changes
+                .iter()
+                .filter(|change| change.value.is_none() && !came_later(change));
             deletions.map(|change| change.version).max().unwrap_or(0)
         },
         |live| live.version,

@@ -67,7 +67,8 @@ pub(super) fn admission_denial(case: &Case<'_>) -> anyhow::Result<String> {
     let binding = json!({"policyName": case.name, "validationActions": ["Deny"]});
     case.apply(&[
         json!({"apiVersion": version, "kind": "ValidatingAdmissionPolicy", "metadata": metadata, "spec": policy}),
-        json!({"apiVersion": version, "kind": "ValidatingAdmissionPolicyBinding", "metadata": metadata, "spec": binding}),
+        json!({"apiVersion": version, "kind": "ValidatingAdmissionPolicyBinding", "metadata": metadata,
+            "spec": binding}),
     ])?;
 
     let mut pod = application.workloads[0]["spec"]["template"].clone();

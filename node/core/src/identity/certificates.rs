@@ -48,7 +48,8 @@ impl Identity {
         let is_undecided = !names_machines && !all_are_people && self.is_human(&certificate_user("anyone"));
         (self.client_ca_pem.is_some() && is_undecided).then_some(
             "client certificates count as people, so two services could publish alone. Add the machines to \
-             identity.humans.exclude, as in user:mtls/svc-*, or user:mtls/* to identity.humans.include if all are people",
+             identity.humans.exclude, as in user:mtls/svc-*, or user:mtls/* to identity.humans.include if all are \
+             people",
         )
     }
 }

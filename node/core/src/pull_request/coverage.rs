@@ -102,8 +102,9 @@ impl Baseline {
         }
         if self.normalize(manifest.terms).request != self.terms {
             return Err(
-                "undoWindow, autoUndo or publishAt differs between the request and the files on the branch, or urgent, \
-                 expiresAfter, standby or availableFor".to_owned(),
+                "undoWindow, autoUndo or publishAt differs between the request and the files on the branch, or \
+                 urgent, expiresAfter, standby or availableFor"
+                    .to_owned(),
             );
         }
         match self.changes.keys().find(|key| !self.values.contains_key(*key)) {

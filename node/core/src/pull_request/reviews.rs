@@ -42,8 +42,8 @@ impl ReviewContext<'_> {
             .filter(|it| !(pull.is_by_content && it.is_empty()));
         let pushers = pushers.ok_or_else(|| {
             format!(
-                "the forge does not say who pushed to pull request {number}; that needs a branch of the repository, not a fork, \
-                 with its whole activity visible"
+                "the forge does not say who pushed to pull request {number}; that needs a branch of the repository, \
+                 not a fork, with its whole activity visible"
             )
         })?;
         let is_commit = |id: &String| matches!(id.len(), 40 | 64) && id.bytes().all(|byte| byte.is_ascii_hexdigit());
@@ -225,10 +225,14 @@ impl ReviewContext<'_> {
         }
         let person = person.ok_or_else(|| {
             if !self.forge.teams.is_empty() {
-                "is in none of the forge's teams and has no alias; add a person to a team, but list a bot in the forge's bots instead".to_owned()
+                "is in none of the forge's teams and has no alias; add a person to a team, but list a bot in the \
+                 forge's bots instead"
+                    .to_owned()
             } else if may_declare_bots {
-                format!("has no alias; if it is a person, map {login} in the cluster's identity.aliases, but list a bot in the \
-                         forge's bots instead")
+                format!(
+                    "has no alias; if it is a person, map {login} in the cluster's identity.aliases, but list a bot in \
+                     the forge's bots instead"
+                )
             } else {
                 // Replicas store this, so it is fixed for the entries of earlier cluster versions.
                 format!("has no alias; map {login} in the cluster's identity.aliases")

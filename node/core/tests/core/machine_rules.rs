@@ -188,7 +188,8 @@ fn check_history(mut oracle: Oracle, reviews: &[(usize, u8)]) {
     let mut runner = ScenarioRunner::new();
     let setup = format!(
         "operator initialises c1 admins=root,ruth; ruth issues lint;
-        root makes /p min=1 viewer=key:lint,serviceaccount:ci/lint editor=ada,key:build publisher=bob,key:judge admin=ann;
+        root makes /p min=1 viewer=key:lint,serviceaccount:ci/lint editor=ada,key:build \
+            publisher=bob,key:judge admin=ann;
         root patches /p {}; {} asks /p/rate called=r {}",
         rule(&NAMED, oracle.machines_needed),
         oracle.requester,

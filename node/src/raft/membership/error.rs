@@ -65,8 +65,8 @@ impl MembershipResponse {
 
 pub(super) fn from_raft_error(error: ClientWriteError<TypeConfig>) -> MembershipError {
     match error {
-        ClientWriteError::ForwardToLeader(_)
         // A new leader must commit an entry of its own first, which takes only a moment.
+        ClientWriteError::ForwardToLeader(_)
         | ClientWriteError::ChangeMembershipError(ChangeMembershipError::UncommittedLeaderLog(_)) => {
             MembershipError::NoLeader
         }

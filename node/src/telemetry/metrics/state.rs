@@ -38,14 +38,18 @@ impl StateMetrics {
                 "standby_changes_invalid",
                 "Standby changes that were approved, and cannot be activated.",
             ),
-            lapsing_standby_changes: builder.gauge("standby_changes_expiring", "Standby changes whose availability ends within 14 days."),
+            lapsing_standby_changes: builder.gauge(
+                "standby_changes_expiring",
+                "Standby changes whose availability ends within 14 days.",
+            ),
             log_time_ahead: builder.gauge(
                 "log_time_ahead_seconds",
                 "How far the log's time is ahead of this node's clock; 0 up to a minute.",
             ),
             pending_sweeps: builder.gauge(
                 "sweeps_pending",
-                "Unfinished erasures and re-encryptions, plus 1 while this node's files have what the last one replaced.",
+                "Unfinished erasures and re-encryptions, plus 1 while this node's files have what the last one \
+                 replaced.",
             ),
             purge_missing_bytes: builder.gauge(
                 "purge_missing_bytes",

@@ -22,8 +22,8 @@ impl TlsMetrics {
         let rejected = builder.counter_vec(
             "tls_refused",
             ["port", "reason"],
-            "Connections and calls refused for their certificate: `expired`, `unknown-issuer`, `other-holder` (of another cluster \
-             or kind), `no-member` (of another or a removed member), and others.",
+            "Connections and calls refused for their certificate: `expired`, `unknown-issuer`, `other-holder` (of \
+             another cluster or kind), `no-member` (of another or a removed member), and others.",
         );
         for port in CLUSTER_ONLY_PORTS {
             rejected.init([port, "expired"]);

@@ -66,8 +66,8 @@ pub(super) async fn dry_run(
     }
     if Box::pin(proposal.is_channel_closed(nodes, Channel::Kubernetes)).await? {
         return Err(FailureKind::Rejected.with_message(format!(
-            "{} takes no requests through Kubernetes. Submit it with --url and --no-kubernetes, or have an admin change \
-             workflow.channels",
+            "{} takes no requests through Kubernetes. Submit it with --url and --no-kubernetes, or have an admin \
+             change workflow.channels",
             proposal.namespace()
         )));
     }
@@ -273,6 +273,7 @@ async fn create_or_reuse(connection: &Connection, mut request: PublishRequest) -
         }
     }
     Err(FailureKind::Rejected.with_message(format!(
-        "this change was submitted {MAX_IDENTICAL_REQUESTS} times, and every request still exists: delete some of {base_name}-…"
+        "this change was submitted {MAX_IDENTICAL_REQUESTS} times, and every request still exists: delete some of \
+         {base_name}-…"
     )))
 }

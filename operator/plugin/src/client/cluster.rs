@@ -110,7 +110,9 @@ fn exactly_one(mut found: Vec<ConfmanCluster>, namespace: &str) -> Result<Confma
 
 fn selection_hint(clusters: &[ConfmanCluster]) -> String {
     if clusters.is_empty() {
-        return "Name one that you know of with --confman NAMESPACE/NAME, or choose another Kubernetes namespace with -n".to_owned();
+        return "Name one that you know of with --confman NAMESPACE/NAME, or choose another Kubernetes namespace with \
+                -n"
+        .to_owned();
     }
     let names = clusters.iter().map(|cluster| {
         let namespace = cluster.namespace().unwrap_or_default();

@@ -146,8 +146,8 @@ impl Connection {
         }
         let mut config = loaded.map_err(|error| {
             FailureKind::Usage.with_message(format!(
-                "no Kubernetes cluster is configured: {}.\nSet KUBECONFIG, or name one with --kubeconfig and --context. \
-                 Some commands work without it, given --url and --token or --api-key",
+                "no Kubernetes cluster is configured: {}.\nSet KUBECONFIG, or name one with --kubeconfig and \
+                 --context. Some commands work without it, given --url and --token or --api-key",
                 with_causes(&*error)
             ))
         })?;
@@ -212,8 +212,8 @@ impl Connection {
     pub(crate) async fn get_request(&self, name: &str) -> Result<PublishRequest, Failure> {
         if name.contains('/') {
             return Err(FailureKind::Usage.with_message(format!(
-                "{name} is not a publish request name. Looser governance is read with `{KUBECTL_CONFMAN} review {name}`; its requester \
-                 withdraws it by reapplying the previous spec.\n{}",
+                "{name} is not a publish request name. Looser governance is read with `{KUBECTL_CONFMAN} review \
+                 {name}`; its requester withdraws it by reapplying the previous spec.\n{}",
                 how_to_find_request(name)
             )));
         }
@@ -261,7 +261,8 @@ impl Connection {
         let kind = K::kind(&());
         self.find(name).await?.ok_or_else(|| {
             FailureKind::NotFound.with_message(format!(
-                "there is no {kind} {name} in namespace {}.\n`{KUBECTL_CONFMAN} status` lists them; -n chooses another namespace",
+                "there is no {kind} {name} in namespace {}.\n`{KUBECTL_CONFMAN} status` lists them; -n chooses another \
+                 namespace",
                 self.namespace
             ))
         })

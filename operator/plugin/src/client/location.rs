@@ -53,7 +53,8 @@ impl ConfigLocation {
                 format!("it has {}", known.join(", "))
             };
             return Err(FailureKind::NotFound.with_message(format!(
-                "{}: there is no ConfigNamespace {name} in this Kubernetes namespace: {known}.\nA whole path begins with a /",
+                "{}: there is no ConfigNamespace {name} in this Kubernetes namespace: {known}.\nA whole path begins \
+                 with a /",
                 to_shown(text)
             )));
         };

@@ -170,11 +170,12 @@ pub(crate) fn login_failure(error: &kube::Error) -> Failure {
     let message = &status.message;
     match status.code {
         404 if !message.contains("namespaces") => FailureKind::Rejected.with_message(
-            "the CRD confmanlogins.confman.io is not installed.\nAsk an admin to upgrade the charts confman-crds and confman",
+            "the CRD confmanlogins.confman.io is not installed.\nAsk an admin to upgrade the charts confman-crds and \
+             confman",
         ),
         403 if message.contains(r#"resource "confmanlogins"#) => FailureKind::Rejected.with_message(format!(
-            "{message}.\nAsk for the role confman-view in your Kubernetes namespace. If it was granted just now, try again in a minute; otherwise \
-             the chart confman needs upgrading"
+            "{message}.\nAsk for the role confman-view in your Kubernetes namespace. If it was granted just now, try \
+             again in a minute; otherwise the chart confman needs upgrading"
         )),
         code if code >= 500 || message.contains("ValidatingAdmissionPolicy") => admission_failure(message),
         _ => kube_failure(what, error),

@@ -199,15 +199,24 @@ impl NodeConnection {
         }
         match status {
             Some(401) => {
-                let is_transient = self.login_failure.as_ref().is_some_and(|why| why.kind == FailureKind::Runtime);
-                let kind = if is_transient { FailureKind::Runtime } else { FailureKind::Rejected };
+                let is_transient = self
+                    .login_failure
+                    .as_ref()
+                    .is_some_and(|why| why.kind == FailureKind::Runtime);
+                let kind = if is_transient {
+                    FailureKind::Runtime
+                } else {
+                    FailureKind::Rejected
+                };
                 kind.with_message(format!("cannot {action}: {}", self.unauthorized_advice(error, &detail)))
             }
             // The nodes put their own advice after a semicolon.
-            Some(404) if detail.contains("; ") => FailureKind::NotFound.with_message(format!("cannot {action}: {detail}")),
+            Some(404) if detail.contains("; ") => {
+                FailureKind::NotFound.with_message(format!("cannot {action}: {detail}"))
+            }
             Some(404) => FailureKind::NotFound.with_message(format!(
-                "cannot {action}: {detail}.\nIt does not exist, or you hold no role there: what you may not read is reported \
-                 as not found"
+                "cannot {action}: {detail}.\nIt does not exist, or you hold no role there: what you may not read is \
+                 reported as not found"
             )),
             Some(400..=499) => FailureKind::Rejected.with_message(format!("cannot {action}: {detail}")),
             Some(_) | None => FailureKind::Runtime.with_message(format!(

@@ -96,12 +96,17 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
     let verb = if args.end { "end" } else { "activate" };
     let request = request_name(id, object_name.as_deref());
     let activation = nodes.client.activate(id, &body).await;
-    let activation = activation.map_err(|error| nodes.to_failure_with(&format!("{verb} {name}"), &error, |rejection| {
-        matches!(rejection, Rejection::Frozen { .. }).then(|| format!(
-            "Only an urgent standby change that two admins requested or approved passes a freeze; `{KUBECTL_CONFMAN} review \
-             {request}` shows this one. Otherwise two admins lift the freeze: {KUBECTL_CONFMAN} unfreeze NAMESPACE"
-        ))
-    }))?;
+    let activation = activation.map_err(|error| {
+        nodes.to_failure_with(&format!("{verb} {name}"), &error, |rejection| {
+            matches!(rejection, Rejection::Frozen { .. }).then(|| {
+                format!(
+                    "Only an urgent standby change that two admins requested or approved passes a freeze; \
+                     `{KUBECTL_CONFMAN} review {request}` shows this one. Otherwise two admins lift the freeze: \
+                     {KUBECTL_CONFMAN} unfreeze NAMESPACE"
+                )
+            })
+        })
+    })?;
     print_warnings(&activation, Warning::ENDS_EARLY);
     let message = if args.end {
         let mut available = all.iter().filter(|standby| standby.available_until.is_some());
@@ -233,8 +238,8 @@ fn select<'a>(
     match found.as_slice() {
         [only] => Ok(*only),
         [] => Err(FailureKind::NotFound.with_message(format!(
-            "there is no approved standby change {wanted} that you can read.\n`{KUBECTL_CONFMAN} activate` lists those there are, \
-             and `{KUBECTL_CONFMAN} status` those that are back in review"
+            "there is no approved standby change {wanted} that you can read.\n`{KUBECTL_CONFMAN} activate` lists those \
+             there are, and `{KUBECTL_CONFMAN} status` those that are back in review"
         ))),
         several => Err(FailureKind::Usage.with_message(format!(
             "more than one standby change is called {wanted}: choose with --in NAMESPACE, or give an ID: {}",

@@ -262,8 +262,9 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
             count => format!("Requests published without review: {count}.\n"),
         };
         format!(
-            "{SUCCESS}The audit log is intact:{SUCCESS:#} {} events, {} of them not shown to you.\n{note}It ends with {}\n\
-             {DIM}Save this hash: if a later log verifies but no longer contains it, the log was rewritten.{DIM:#}\n",
+            "{SUCCESS}The audit log is intact:{SUCCESS:#} {} events, {} of them not shown to you.\n{note}It ends with \
+             {}\n{DIM}Save this hash: if a later log verifies but no longer contains it, the log was \
+             rewritten.{DIM:#}\n",
             end.count, end.hidden, end.hash
         )
     })

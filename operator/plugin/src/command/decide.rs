@@ -127,7 +127,8 @@ impl DecisionInput<'_> {
         if let Some(hint) = truncation_hint.filter(|_| self.may_publish() && self.digest.is_none()) {
             let verb = self.decision.verb();
             return Err(FailureKind::Rejected.with_message(format!(
-                "the diff above is truncated. Read all of it first ({hint}), then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --digest {digest}"
+                "the diff above is truncated. Read all of it first ({hint}), then confirm:\n  {KUBECTL_CONFMAN} {verb} \
+                 {name} --digest {digest}"
             )));
         }
         if !prompt_yes_no(self.decision, name, digest)? {

@@ -133,8 +133,8 @@ fn render(view: &EncryptionKeysView, scope: &NamespacePath) -> String {
     let (versions, others) = (view.plain.versions, view.plain.other_copies);
     if versions > 0 || others > 0 {
         lines.push(format!(
-            "In plain text, although a schema marks their key as encrypted (versions: {versions}, other copies: {others}).\n\
-             Encrypt them: {KUBECTL_CONFMAN} encryption-keys reencrypt {scope}\n"
+            "In plain text, although a schema marks their key as encrypted (versions: {versions}, other copies: \
+             {others}).\nEncrypt them: {KUBECTL_CONFMAN} encryption-keys reencrypt {scope}\n"
         ));
     }
     if view.reencrypting {

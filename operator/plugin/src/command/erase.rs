@@ -154,7 +154,8 @@ async fn search(nodes: &NodeConnection, namespace: &NamespacePath) -> Result<Vec
     let found = found.map_err(|error| nodes.to_failure(&format!("search {namespace}"), &error))?;
     if found.targets.is_empty() {
         return Err(FailureKind::Rejected.with_message(format!(
-            "nothing that you can read unmasked within {namespace} contains the text. Name a masked value with KEY --version"
+            "nothing that you can read unmasked within {namespace} contains the text. Name a masked value with KEY \
+             --version"
         )));
     }
     if found.truncated {

@@ -79,7 +79,10 @@ async fn print_namespace(options: &Options, nodes: &NodeConnection, namespace: &
     options
         .output
         .print(&json!({"items": values}), || match values.as_slice() {
-            [] => format!("{namespace} has no values.\nTo list the namespaces and keys below it: {KUBECTL_CONFMAN} tree {namespace}\n"),
+            [] => format!(
+                "{namespace} has no values.\nTo list the namespaces and keys below it: {KUBECTL_CONFMAN} tree \
+                 {namespace}\n"
+            ),
             values => format_table(values),
         })
 }

@@ -64,7 +64,10 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     let mut adopted = Box::pin(AdoptedEdit::find(options, &args.files, &args.name)).await?;
     if let Some(path) = &args.rendered {
         let edit = adopted.as_mut().filter(|edit| edit.is_adopted()).ok_or_else(|| {
-            FailureKind::Usage.with_message("--rendered needs a ConfigMap that this namespace has adopted.\nImport other manifests with --from-file")
+            FailureKind::Usage.with_message(
+                "--rendered needs a ConfigMap that this namespace has adopted.\nImport other manifests with \
+                 --from-file",
+            )
         })?;
         edit.read_rendered(path)?;
     }

@@ -153,8 +153,8 @@ fn choose_deploys(connection: &Connection, state: &observe::State, config_maps: 
 fn name_required_user(args: &Onboard, failure: Failure) -> Failure {
     match failure.message.split_once('\n') {
         Some(_) if failure.is_forbidden() && args.approve => failure.kind.with_message(format!(
-            "{}\nA root admin who is also a Kubernetes admin gives you what you need in the team's namespace by running this \
-             with --apply",
+            "{}\nA root admin who is also a Kubernetes admin gives you what you need in the team's namespace by \
+             running this with --apply",
             failure.message
         )),
         Some((refusal, _)) if failure.is_forbidden() && !args.reader => failure.kind.with_message(format!(

@@ -16,7 +16,10 @@ pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
         if view.done {
             "The log's time agrees with the clock.\n".to_owned()
         } else {
-            format!("Another admin of / must run `{KUBECTL_CONFMAN} reset-time` within an hour. That ends all undo windows.\n")
+            format!(
+                "Another admin of / must run `{KUBECTL_CONFMAN} reset-time` within an hour. That ends all undo \
+                 windows.\n"
+            )
         }
     })
 }

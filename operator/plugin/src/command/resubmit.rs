@@ -91,8 +91,8 @@ async fn resubmit_config_set(connection: &Connection, name: &str, wait: TimeoutA
     let last = Box::pin(find_last_request(connection, name)).await;
     if let Some(keys) = last.as_ref().and_then(|(_, request)| erased_keys(request)) {
         return Err(FailureKind::Rejected.with_message(format!(
-            "the spec of {name} has values that were erased, and would store them again: {}.\nChange or remove them there; \
-             that edit submits a new request",
+            "the spec of {name} has values that were erased, and would store them again: {}.\nChange or remove them \
+             there; that edit submits a new request",
             shown_keys(keys)
         )));
     }

@@ -392,7 +392,8 @@ mod tests {
         let mut loosened = namespace.clone();
         loosened.metadata.name = Some("orders".to_owned());
         loosened.status = serde_json::from_value(json!({"conditions": [{"type": "GovernancePending", "status": "True",
-            "reason": "WaitingForReviews", "message": "another admin must agree", "lastTransitionTime": "2026-01-02T03:04:05Z"}]}))
+            "reason": "WaitingForReviews", "message": "another admin must agree",
+            "lastTransitionTime": "2026-01-02T03:04:05Z"}]}))
         .expect("a status");
         let status = StatusReport {
             clusters: vec![ClusterReport {

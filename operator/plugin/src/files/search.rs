@@ -38,7 +38,11 @@ impl Listing {
             let path = entry.path();
             if is_hidden(&path) {
                 if !path.ends_with(".git") && has_unread_manifest(&path, all_paths) {
-                    self.skip(path, "a hidden file or directory is not read, and this one may have Confman manifests; add it with -f, or move it");
+                    self.skip(
+                        path,
+                        "a hidden file or directory is not read, and this one may have Confman manifests; add it with \
+                         -f, or move it",
+                    );
                 }
             } else if path.is_dir() {
                 if !path.is_symlink() {

@@ -74,7 +74,8 @@ fn unready_standby(workload: &WorkloadRef, replicas: i64, status: &Value, contai
              blocks ordinary changes"
         ),
         fix: format!(
-            "if it has a standby, route to the leader by a label, and use a probe that both pass: `readinessProbe: {{tcpSocket: {{port: {}}}}}`",
+            "if it has a standby, route to the leader by a label, and use a probe that both pass: `readinessProbe: \
+             {{tcpSocket: {{port: {}}}}}`",
             port_of(container)
         ),
     })
@@ -92,8 +93,8 @@ fn single_replica(workload: &WorkloadRef, spec: &Value) -> Option<Limit> {
         WorkloadKind::Deployment if spec["strategy"]["type"] != "Recreate" => {
             (spec["minReadySeconds"].as_i64().unwrap_or(0) == 0).then(|| Limit {
                 message: format!(
-                    "{workload} has one replica and no minReadySeconds, so a canary that is ready for a moment replaces \
-                     the only good pod"
+                    "{workload} has one replica and no minReadySeconds, so a canary that is ready for a moment \
+                     replaces the only good pod"
                 ),
                 fix: "add this to its spec: `minReadySeconds: 15`".to_owned(),
             })

@@ -41,8 +41,8 @@ pub(crate) fn machine_notice(cluster: &ConfmanCluster, login: &Principal) -> Opt
     let identity = cluster_governance(&cluster.spec).ok()?.identity.with_defaults();
     (!identity.may_be_human(login)).then(|| {
         format!(
-            "With review on, {login} counts as a machine, so its changes need two approvals.\n`onboard --apply` is best run by \
-             a root admin whose personal login is a Kubernetes admin."
+            "With review on, {login} counts as a machine, so its changes need two approvals.\n`onboard --apply` is \
+             best run by a root admin whose personal login is a Kubernetes admin."
         )
     })
 }

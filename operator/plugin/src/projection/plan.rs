@@ -241,8 +241,8 @@ impl Planner<'_> {
             .collect();
         if content::only_file(map) != Some(dotenv::render(&inner, dialect).output.as_str()) {
             self.plan.warnings.insert(format!(
-                "ConfigMap {} would not come out byte for byte, as when a variable is not named like its key. Submit such \
-                 keys under their own names first",
+                "ConfigMap {} would not come out byte for byte, as when a variable is not named like its key. Submit \
+                 such keys under their own names first",
                 map.name_any()
             ));
         }

@@ -340,9 +340,9 @@ mod tests {
         };
         let outcome_at = |time: &str| review_outcome(&at(time), "bob", Decision::Approve, 0);
         let rejection = FailureKind::Rejected.with_message(
-            "the cluster does not count it: bob is no publisher.\nReviewing values needs the Confman role publisher, and \
-             reviewing governance the role admin. Ask an admin to add you to spec.roles of the ConfigNamespace, then run \
-             this again",
+            "the cluster does not count it: bob is no publisher.\nReviewing values needs the Confman role publisher, \
+             and reviewing governance the role admin. Ask an admin to add you to spec.roles of the ConfigNamespace, \
+             then run this again",
         );
         assert_eq!(outcome_at("2026-01-02T03:04:05Z"), ControlFlow::Break(Err(rejection)));
         assert!(

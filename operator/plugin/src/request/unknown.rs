@@ -23,8 +23,8 @@ pub(crate) fn refuse(name: &str, unknown: &BTreeSet<String>) -> Result<(), Failu
         unknown.iter().map(|path| path.trim_start_matches('/')),
     ));
     Err(FailureKind::Rejected.with_message(format!(
-        "{name} has publishing options or changes that this plugin cannot show: {paths}.\nUpgrade kubectl-confman, or use the \
-         console that the nodes serve"
+        "{name} has publishing options or changes that this plugin cannot show: {paths}.\nUpgrade kubectl-confman, or \
+         use the console that the nodes serve"
     )))
 }
 

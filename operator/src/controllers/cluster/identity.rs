@@ -48,8 +48,9 @@ pub(super) fn missing_preset_message(cluster: &ConfmanCluster) -> Option<String>
     let preset = cluster.spec.identity.as_ref().and_then(|identity| identity.preset);
     preset.is_none().then(|| {
         format!(
-            "on EKS, spec.identity.preset must be set before the cluster is bootstrapped: EKS for IAM logins, or Generic if people \
-             log in with OIDC. Check spec.rootAdmins against docs/security/platforms.md, then run: {}",
+            "on EKS, spec.identity.preset must be set before the cluster is bootstrapped: EKS for IAM logins, or \
+             Generic if people log in with OIDC. Check spec.rootAdmins against docs/security/platforms.md, then run: \
+             {}",
             set_preset_command(cluster, "EKS")
         )
     })

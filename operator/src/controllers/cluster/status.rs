@@ -208,9 +208,9 @@ fn stamp_key_condition(expiry: Option<Timestamp>, old: &ConfmanClusterStatus, no
     let advice = "See why admission makes no new one, in the log of deployment confman-admission";
     let cause = if remaining_ms <= 0 {
         Reason::Expired.with(format!(
-            "the last stamp key expired at {expiry}: {consequence}, and Kubernetes logins fail. Applications can still read. \
-             Two root admins with OIDC logins or client certificates can register admission's new key; otherwise back up \
-             and restore the cluster: docs/operations/failover.md#expired-stamp-keys"
+            "the last stamp key expired at {expiry}: {consequence}, and Kubernetes logins fail. Applications can still \
+             read. Two root admins with OIDC logins or client certificates can register admission's new key; otherwise \
+             back up and restore the cluster: docs/operations/failover.md#expired-stamp-keys"
         ))
     } else if remaining_ms <= STAMP_KEY_WARNING_MS {
         Reason::ExpiresSoon.with(format!(

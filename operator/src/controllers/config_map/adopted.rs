@@ -60,8 +60,8 @@ pub(super) fn check_writable(owner: &ConfigNamespace, existing: &ConfigMap, desi
     match keys.find(|key| present.get(*key) != published.get(*key)) {
         None => Ok(()),
         Some(key) => Err(Reason::AdoptionPending.with(format!(
-            "ConfigMap {name} is adopted once exactly its content is published, and {key} differs. Approve its values, or \
-             edit either side to match"
+            "ConfigMap {name} is adopted once exactly its content is published, and {key} differs. Approve its values, \
+             or edit either side to match"
         ))),
     }
 }

@@ -105,8 +105,9 @@ pub(in crate::controllers) fn is_held(owner: &ConfigNamespace, existing: &Config
 /// Says that the `ConfigMap`s `names` are held, and how to go on.
 pub(in crate::controllers) fn describe(owner: &ConfigNamespace, names: &str) -> Cause {
     Reason::Held.with(format!(
-        "the history of {} does not account for the content of ConfigMap {names}, as after a restore. It stays as it is, and \
-         gets no changes; in an incident, pause and edit it. To submit its content for review, a root admin runs: {}",
+        "the history of {} does not account for the content of ConfigMap {names}, as after a restore. It stays as it \
+         is, and gets no changes; in an incident, pause and edit it. To submit its content for review, a root admin \
+         runs: {}",
         owner.spec.path,
         ClusterNames::referred_to_by(owner).recover_command()
     ))

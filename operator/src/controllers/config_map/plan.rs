@@ -182,9 +182,12 @@ fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), 
         .or(annotations.get(ADOPT_ANNOTATION))
     {
         Some(owner_name) if *owner_name == owner.name_any() => Ok(()),
-Some(other) if annotations.get(adoption::NEXT_OWNER_ANNOTATION) == Some(&owner.name_any()) => Err(Reason::AdoptionPending.with(format!(
-"ConfigMap {name} is adopted once ConfigNamespace {other} no longer projects it: continue with kubectl confman onboard --adopt"
-))),
+        Some(other) if annotations.get(adoption::NEXT_OWNER_ANNOTATION) == Some(&owner.name_any()) => {
+            Err(Reason::AdoptionPending.with(format!(
+                "ConfigMap {name} is adopted once ConfigNamespace {other} no longer projects it: continue with kubectl \
+                 confman onboard --adopt"
+            )))
+        }
         Some(other) => name_taken(format!(
             "ConfigMap {name} is a projection of ConfigNamespace {other}: choose another configMapName"
         )),

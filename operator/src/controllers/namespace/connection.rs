@@ -180,7 +180,8 @@ async fn publish(
         }
     }
     Ok(Err(Reason::NameTaken.with(format!(
-        "the cluster's CA is not copied, because ConfigMaps {SHARED_CA_CONFIG_MAP} and {fallback} belong to others: delete one of them"
+        "the cluster's CA is not copied, because ConfigMaps {SHARED_CA_CONFIG_MAP} and {fallback} belong to others: \
+         delete one of them"
     ))))
 }
 

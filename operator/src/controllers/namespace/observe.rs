@@ -70,14 +70,15 @@ fn pending_ancestor_message(object: &ConfigNamespace, declared: &[Declared], con
     let cluster = ClusterNames::referred_to_by(object);
     let is_pending_ancestor = |other: &ConfigNamespace| {
         let status = other.status.as_ref();
+        // A stalled ancestor must not block its descendants.
+        let is_stalled = status.is_some_and(|status| is_true(&status.conditions, "Stalled"));
         path.as_str().starts_with(&other.spec.path)
             && other.metadata.namespace == object.metadata.namespace
             && ClusterNames::referred_to_by(other) == cluster
             && translate::namespace_path(&other.spec).is_ok_and(|ancestor_path| path.is_below(&ancestor_path))
             && status.is_none_or(|status| status.revision.is_none())
             && other.meta().deletion_timestamp.is_none()
-            // A stalled ancestor must not block its descendants.
-            && !status.is_some_and(|status| is_true(&status.conditions, "Stalled"))
+            && !is_stalled
     };
     let ancestor = context.stores().namespaces.find(is_pending_ancestor);
     ancestor.map(|ancestor| {

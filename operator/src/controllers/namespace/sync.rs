@@ -271,8 +271,9 @@ impl SyncResult {
             Reason::ValuesTooOld.with(message).condition(ROTATION_DUE, "True")
         });
         let undelegated = live.is_undelegated.then(|| {
-            let message = "this Kubernetes namespace may not declare the path any more: the settings in force stay, and no change of \
-                           this object counts until spec.delegations of the ConfmanCluster allows it again";
+            let message = "this Kubernetes namespace may not declare the path any more: the settings in force stay, \
+                           and no change of this object counts until spec.delegations of the ConfmanCluster allows it \
+                           again";
             Reason::DelegationRemoved.with(message).condition(DELEGATED, "False")
         });
         let delivered = self

@@ -321,7 +321,8 @@ fn temporary_conditions(request: &PublishRequestView) -> Option<Vec<ConditionSpe
         let freeze = request.review.as_ref().and_then(|review| review.waiting.as_ref());
         let freeze = freeze.map(|it| format!("; {}", it.message)).unwrap_or_default();
         let cause = Reason::Standby.with(format!(
-            "until {until}, a reviewer can activate it for up to {longest} with `kubectl confman activate {name}`{freeze}"
+            "until {until}, a reviewer can activate it for up to {longest} with `kubectl confman activate \
+             {name}`{freeze}"
         ));
         return Some(vec![
             cause.condition("Ready", "True"),

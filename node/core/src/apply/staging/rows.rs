@@ -34,6 +34,7 @@ pub(super) fn retain_held_versions(changes: &mut Vec<Change>, oldest_held: &BTre
         {
             entry.oldest_version = entry.oldest_version.min(*oldest);
         }
-        !matches!(change, Change::DeleteVersion { key, number, .. } if oldest_held.get(key).is_some_and(|it| it <= number))
+        !matches!(change, Change::DeleteVersion { key, number, .. }
+            if oldest_held.get(key).is_some_and(|it| it <= number))
     });
 }

@@ -277,7 +277,8 @@ mod tests {
         ];
         let actions = feed.map(|(op_type, branch, actor, owner, content)| {
             let json = json!({"id": 1, "op_type": op_type, "user_id": owner, "act_user_id": actor, "content": content,
-                "act_user": {"id": actor}, "ref_name": format!("refs/heads/{branch}"), "created": Timestamp::default()});
+                "act_user": {"id": actor}, "ref_name": format!("refs/heads/{branch}"),
+                "created": Timestamp::default()});
             serde_json::from_value::<Action>(json).expect("an action")
         });
         let show = |push: &Push| {

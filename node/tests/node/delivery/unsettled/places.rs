@@ -168,7 +168,8 @@ async fn review_shows_aborted_removal_when_the_rest_is_taken_back() {
 #[tokio::test(flavor = "multi_thread")]
 async fn revert_of_two_keys_does_not_forget_removed_line() {
     let nginx = [("  deny all;\n", 10), ("", 20), ("", 30)].map(|(deny, timeout)| {
-        json!({NGINX: format!("location /admin {{\n  allow 10.0.0.0/8;\n{deny}}}\ngzip on;\nkeepalive_timeout {timeout};\n")})
+        json!({NGINX: format!("location /admin {{\n  allow 10.0.0.0/8;\n{deny}}}\ngzip on;\nkeepalive_timeout \
+                               {timeout};\n")})
     });
     let spring = [
         properties("db.pool=50\nauth=on", "level=info"),

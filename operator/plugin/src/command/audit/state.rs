@@ -107,8 +107,8 @@ fn read(file: &Path, path: &str) -> Result<Option<Saved>, Failure> {
     };
     let saved: Saved = serde_json::from_slice(&bytes).map_err(|error| {
         unusable(format!(
-            "is damaged, or no state file: {error}.\nRemove it or name another, and give --after with the last event that \
-             was collected"
+            "is damaged, or no state file: {error}.\nRemove it or name another, and give --after with the last event \
+             that was collected"
         ))
     })?;
     if saved.path != path {

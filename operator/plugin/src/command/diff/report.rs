@@ -41,7 +41,8 @@ impl ObjectPlan {
             let [branch, repository, files] =
                 [&source.branch, &source.repository, &source.files.join(", ")].map(|text| code_span(text));
             notes.push(format!(
-                "A pull request counts if it is merged into {branch} of {repository}, and makes exactly this change in {files}.\n"
+                "A pull request counts if it is merged into {branch} of {repository}, and makes exactly this change in \
+                 {files}.\n"
             ));
         }
         notes

@@ -21,8 +21,9 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
                     application.name_any()
                 );
                 findings.push(Finding::warning("deploys", message).with_fix(
-                    "remove that entry of its ignoreDifferences, add the sync option ServerSideApply=true, sync once, and annotate it with \
-                     argocd.argoproj.io/compare-options: ServerSideDiff=true,IncludeMutationWebhook=true",
+                    "remove that entry of its ignoreDifferences, add the sync option ServerSideApply=true, sync once, \
+                     and annotate it with argocd.argoproj.io/compare-options: \
+                     ServerSideDiff=true,IncludeMutationWebhook=true",
                 ));
             }
         }

@@ -47,7 +47,8 @@ async fn check_rollout(nodes: &NodeConnection, path: &NamespacePath) -> Option<F
     (view.is_orphaned && view.namespace == *path).then(|| {
         let message = format!("the rollout of {path} does not move, because its ConfigNamespace was deleted");
         Finding::warning(CHECK_NAME, message).with_fix(format!(
-            "create the ConfigNamespace again. Until then, reviewers move each change: {KUBECTL_CONFMAN} rollout status {}",
+            "create the ConfigNamespace again. Until then, reviewers move each change: {KUBECTL_CONFMAN} rollout \
+             status {}",
             shell_quote(path.as_str())
         ))
     })

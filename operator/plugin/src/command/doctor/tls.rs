@@ -78,7 +78,8 @@ fn check_readers(lists: &[ReadersView], endpoint: &str, close: &str) -> Finding 
             lines.join("\n")
         );
         return Finding::warning(CHECK_NAME, message).with_fix(format!(
-            "move them to {endpoint}, with the CA that status.connection of their ConfigNamespace names. Then close plain HTTP: {close}"
+            "move them to {endpoint}, with the CA that status.connection of their ConfigNamespace names. Then close \
+             plain HTTP: {close}"
         ));
     }
     if lists.iter().any(|list| list.truncated || list.unreachable_nodes > 0) {

@@ -59,8 +59,8 @@ pub(super) fn check_none_is_new(cluster: &ConfmanCluster, added: &[Principal]) -
     }
     let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
     Err(FailureKind::Rejected.with_message(format!(
-        "review is on already, so nobody was added.\nAdd them to spec.rootAdmins of ConfmanCluster {name}. Another root admin \
-         then runs: kubectl confman -n {namespace} approve cluster/{name}"
+        "review is on already, so nobody was added.\nAdd them to spec.rootAdmins of ConfmanCluster {name}. Another \
+         root admin then runs: kubectl confman -n {namespace} approve cluster/{name}"
     )))
 }
 
@@ -71,8 +71,8 @@ pub(super) fn check_in_effect(cluster: &ConfmanCluster) -> Result<(), Failure> {
         return Ok(());
     }
     Err(FailureKind::Rejected.with_message(format!(
-        "review is on, but the last edit of ConfmanCluster {} is not in effect, so no role was changed.\nHave it approved or \
-         revert it, then run this again",
+        "review is on, but the last edit of ConfmanCluster {} is not in effect, so no role was changed.\nHave it \
+         approved or revert it, then run this again",
         cluster.name_any()
     )))
 }

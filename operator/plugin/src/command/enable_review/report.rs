@@ -52,8 +52,8 @@ pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace
     );
     if cluster.spec.owner.is_some() {
         parts.push(format!(
-            "So that a rebuilt or restored cluster has review on too, commit this beside cluster.owner in the Helm values (without Helm, \
-             commit spec.rootAdmins):\n  cluster:\n    {}\n",
+            "So that a rebuilt or restored cluster has review on too, commit this beside cluster.owner in the Helm \
+             values (without Helm, commit spec.rootAdmins):\n  cluster:\n    {}\n",
             helm_value(&cluster.spec.root_admins)
         ));
     }
@@ -81,8 +81,8 @@ fn describe_workflow(object: &ConfigNamespace) -> Vec<String> {
     let mut lines = Vec::new();
     if !workflow.require_approval {
         lines.push(format!(
-            "  {name}: `requireApproval: false` has no effect while / requires approval, and a rebuild would refuse it. \
-             Remove it, and any `minApprovers: 0`.\n"
+            "  {name}: `requireApproval: false` has no effect while / requires approval, and a rebuild would refuse \
+             it. Remove it, and any `minApprovers: 0`.\n"
         ));
     }
     if workflow.rollback == Some(RollbackMode::Instant) {

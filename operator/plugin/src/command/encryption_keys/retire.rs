@@ -90,7 +90,8 @@ fn check_unused(view: &EncryptionKeysView, name: &str) -> Result<String, Failure
     let reencrypt = format!("{KUBECTL_CONFMAN} encryption-keys reencrypt /");
     if key.current {
         return Err(FailureKind::Rejected.with_message(format!(
-            "{name} is the current key.\nPut a new key on the first line, wait until it is current, then run `{reencrypt}`"
+            "{name} is the current key.\nPut a new key on the first line, wait until it is current, then run \
+             `{reencrypt}`"
         )));
     }
     let (versions, others) = (key.usage.versions, key.usage.other_copies);

@@ -148,7 +148,8 @@ impl AdoptedEdit {
             });
         let found = found.ok_or_else(|| {
             FailureKind::NotFound.with_message(format!(
-                "the manifests have no ConfigMap {name} for namespace {namespace}.\nRender them with the release's name and namespace"
+                "the manifests have no ConfigMap {name} for namespace {namespace}.\nRender them with the release's \
+                 name and namespace"
             ))
         })?;
         self.content = manifests::to_config_map(&found)?;

@@ -150,10 +150,10 @@ impl Run<'_> {
                 }
                 Step::HandBack(refusal) => {
                     return Err(refusal.with_advice(&format!(
-                        "Your part is done. Changes now get no canary, and Confman still writes the ConfigMaps.\nA root \
-                         admin who is a Kubernetes admin finishes with:\n  {}",
+                        "Your part is done. Changes now get no canary, and Confman still writes the ConfigMaps.\nA \
+                         root admin who is a Kubernetes admin finishes with:\n  {}",
                         team.command("--apply")
-)));
+                    )));
                 }
                 Step::Held(why) => return self.hand_over(&state, &why),
                 Step::Stalled(why) => return Err(self.unfinished(FailureKind::Rejected, &why)),

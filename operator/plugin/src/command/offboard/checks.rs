@@ -84,8 +84,8 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
         if adoption::is_paused(&map.metadata) {
             found.push(format!(
                 "ConfigMap {name} is paused, and may have unreviewed values. Submit them, and resume it once they are \
-                 published:\n  {KUBECTL_CONFMAN} import {} --from-configmap {name}\n  kubectl -n {} annotate configmap {name} \
-                 {PAUSED_ANNOTATION}-",
+                 published:\n  {KUBECTL_CONFMAN} import {} --from-configmap {name}\n  kubectl -n {} annotate configmap \
+                 {name} {PAUSED_ANNOTATION}-",
                 team.name, team.namespace
             ));
         } else if expects_published_values
@@ -105,10 +105,14 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
 /// The `ConfigMap` knows of a deploy before the status of its `ConfigNamespace` does.
 fn unfinished_deploy(team: &Team, map: &ConfigMap) -> Option<String> {
     let deploy = adoption::deploy_status(&map.metadata)?;
-    matches!(deploy.state, DeployState::Pending | DeployState::RollingOut | DeployState::Updating).then(|| {
+    matches!(
+        deploy.state,
+        DeployState::Pending | DeployState::RollingOut | DeployState::Updating
+    )
+    .then(|| {
         format!(
-            "A deploy of ConfigMap {} is under way. Roll it back, or wait for it:\n  {KUBECTL_CONFMAN} rollout status {} \
-             --wait-for-deploy",
+            "A deploy of ConfigMap {} is under way. Roll it back, or wait for it:\n  {KUBECTL_CONFMAN} rollout status \
+             {} --wait-for-deploy",
             map.name_any(),
             team.name
         )
@@ -208,8 +212,8 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
     }
     if !readers.is_empty() {
         found.push(format!(
-            "{} read over HTTP in the last 24 hours. Viewers, ServiceAccounts and API keys keep their access, and get any \
-             later change without this rollout",
+            "{} read over HTTP in the last 24 hours. Viewers, ServiceAccounts and API keys keep their access, and get \
+             any later change without this rollout",
             comma_separated(readers)
         ));
     }
@@ -302,8 +306,8 @@ fn config_map_warnings(team: &Team, state: &State, map: &ConfigMap) -> Vec<Strin
         .all(|option| released.annotations().contains_key(*option));
     if is_protected && adoption::is_adopted(&map.metadata) {
         found.push(format!(
-            "ConfigMap {name} keeps the annotations that stop Argo CD from pruning it. Once it is in Git again, run:\n  \
-             kubectl -n {} annotate configmap {name} {}-",
+            "ConfigMap {name} keeps the annotations that stop Argo CD from pruning it. Once it is in Git again, \
+             run:\n  kubectl -n {} annotate configmap {name} {}-",
             team.namespace,
             ARGO_CD_OPTIONS.join("- ")
         ));

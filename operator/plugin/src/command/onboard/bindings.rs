@@ -96,7 +96,8 @@ pub(super) fn desired(
     };
     if let Some(RoleRef { kind, name, .. }) = existing.map(|it| &it.role_ref).filter(|it| **it != role_ref) {
         return Err(FailureKind::Rejected.with_message(format!(
-            "RoleBinding {binding} binds {kind} {name}, not {role_kind} {role}.\nRecreate it under another name, then run this again"
+            "RoleBinding {binding} binds {kind} {name}, not {role_kind} {role}.\nRecreate it under another name, then \
+             run this again"
         )));
     }
     let mut all = existing.and_then(|it| it.subjects.clone()).unwrap_or_default();

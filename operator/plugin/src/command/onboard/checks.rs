@@ -79,8 +79,8 @@ fn check_groups(input: &Input, cluster: &ConfmanCluster) -> Result<(), Failure> 
     let groups = input.args.members().filter(|(_, it)| it.kind == PrincipalKind::Group);
     match groups.map(|(_, it)| it.name.as_str()).find(|group| is_ignored(group)) {
         Some(group) => Err(FailureKind::Rejected.with_message(format!(
-            "the cluster ignores the group {group}.\nChoose another, name a person as user:NAME, or add a pattern for it to spec.identity.groups of \
-             ConfmanCluster {}",
+            "the cluster ignores the group {group}.\nChoose another, name a person as user:NAME, or add a pattern for \
+             it to spec.identity.groups of ConfmanCluster {}",
             input.cluster_name
         ))),
         None => Ok(()),
@@ -125,8 +125,8 @@ fn check_delegations(input: &Input, cluster: &ConfmanCluster) -> Result<Vec<Stri
     for (namespace, delegated) in delegated_paths(cluster).filter(|(to, _)| *to != input.namespace) {
         if is_within(&delegated, path) {
             return Err(FailureKind::Rejected.with_message(format!(
-                "{delegated} is already delegated to Kubernetes namespace {namespace}.\nChoose another path, or remove that \
-                 entry from spec.delegations: kubectl -n {} edit confmancluster {}",
+                "{delegated} is already delegated to Kubernetes namespace {namespace}.\nChoose another path, or remove \
+                 that entry from spec.delegations: kubectl -n {} edit confmancluster {}",
                 input.cluster_namespace, input.cluster_name
             )));
         }
@@ -163,8 +163,8 @@ pub(super) fn check_authority(input: &Input, writes: &[Write]) -> Result<(), Fai
         };
         if !input.is_admin_of(&path) {
             return Err(FailureKind::Rejected.with_message(format!(
-                "{} needs an admin of {path}, and {} is none.\nAsk the owner or one of spec.rootAdmins of ConfmanCluster {} to run this. \
-                 `{KUBECTL_CONFMAN} whoami` shows your roles",
+                "{} needs an admin of {path}, and {} is none.\nAsk the owner or one of spec.rootAdmins of \
+                 ConfmanCluster {} to run this. `{KUBECTL_CONFMAN} whoami` shows your roles",
                 write.target(),
                 input.user.name,
                 input.cluster_name
@@ -194,7 +194,8 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
     }
     if plan.has_other_settings && !has_trusted_author {
         return Err(FailureKind::Rejected.with_message(format!(
-            "ConfigNamespace {} has settings by {} that are not in effect, and this would submit them in your name.\nFirst {}",
+            "ConfigNamespace {} has settings by {} that are not in effect, and this would submit them in your \
+             name.\nFirst {}",
             input.name,
             author.map_or_else(|| "an unknown user".to_owned(), |author| author.name),
             stamp::renewal_advice(object)
@@ -210,8 +211,8 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
 /// The second admin must not write what is missing, because nobody approves their own change.
 pub(super) fn not_submitted(input: &Input) -> Failure {
     FailureKind::NotFound.with_message(format!(
-        "the onboarding of {} is not fully submitted.\nAnother root admin must first run this, with the team's members if \
-         it is new:\n  {}",
+        "the onboarding of {} is not fully submitted.\nAnother root admin must first run this, with the team's members \
+         if it is new:\n  {}",
         input.args.path,
         input.command("--apply")
     ))

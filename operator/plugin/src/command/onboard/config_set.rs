@@ -79,8 +79,8 @@ pub(super) fn desired(
         require_same_live_values(input, &set.spec, &listed)?;
         if state.config_set.is_some() && state.config_maps.contains_key(&input.projection_name()) {
             notes.push(format!(
-                "the workloads that use ConfigMap {} restart too; a path below {} would keep the values apart. Those that \
-                 take all keys, through envFrom or a volume without `items`, also get: {}",
+                "the workloads that use ConfigMap {} restart too; a path below {} would keep the values apart. Those \
+                 that take all keys, through envFrom or a volume without `items`, also get: {}",
                 input.projection_name(),
                 input.args.path,
                 comma_separated(added)
@@ -245,8 +245,8 @@ pub(super) fn require_no_other_change(input: &Input, set: &ConfigSet) -> Result<
     let name = set.name_any();
     match unpublished_author(set).filter(|author| !input.user.is_same_user(author)) {
         Some(author) => Err(FailureKind::Rejected.with_message(format!(
-            "ConfigSet {name} has an unpublished edit by {author}, and adding keys would request it in your name.\nHave it \
-             published or reverted first; `kubectl get publishrequests` lists the requests"
+            "ConfigSet {name} has an unpublished edit by {author}, and adding keys would request it in your \
+             name.\nHave it published or reverted first; `kubectl get publishrequests` lists the requests"
         ))),
         None => Ok(()),
     }
@@ -258,7 +258,8 @@ pub(super) fn refuse_differences(input: &Input, differing: impl Iterator<Item = 
         return Ok(());
     }
     Err(FailureKind::Rejected.with_message(format!(
-        "{}.\nOnboarding changes no value. Edit either side to match and run this again, or choose another path, such as one below {}",
+        "{}.\nOnboarding changes no value. Edit either side to match and run this again, or choose another path, such \
+         as one below {}",
         differing.join("; "),
         input.args.path
     )))

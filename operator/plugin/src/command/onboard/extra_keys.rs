@@ -54,8 +54,8 @@ pub(super) fn check(
         }
         if let Some(name) = before.keys().find(|name| before.get(*name) != after.get(*name)) {
             return Err(FailureKind::Rejected.with_message(format!(
-                "merging the ConfigMaps would change the variable {name} of container {container}.\nRename the key that \
-                 overrides it, or choose the ConfigMaps to move with --configmap"
+                "merging the ConfigMaps would change the variable {name} of container {container}.\nRename the key \
+                 that overrides it, or choose the ConfigMaps to move with --configmap"
             )));
         }
         // Secrets are not read, so only their place in `envFrom` tells what could override them.
@@ -72,8 +72,9 @@ pub(super) fn check(
                 ));
             } else if follows > 0 {
                 return Err(FailureKind::Rejected.with_message(format!(
-                    "envFrom of container {container} has Secret {} between the ConfigMaps to move, and merging them could \
-                     override its variables.\nList these ConfigMaps next to each other, or choose one with --configmap",
+                    "envFrom of container {container} has Secret {} between the ConfigMaps to move, and merging them \
+                     could override its variables.\nList these ConfigMaps next to each other, or choose one with \
+                     --configmap",
                     secret.name
                 )));
             }

@@ -85,8 +85,9 @@ impl State {
         }
         if named.spec()["workloadRef"].is_object() {
             return Err(FailureKind::NotFound.with_message(format!(
-"the workloadRef of {named} names no Deployment that you can list.\nCorrect it, or give the Rollout a template"
-)));
+                "the workloadRef of {named} names no Deployment that you can list.\nCorrect it, or give the Rollout a \
+                 template"
+            )));
         }
         Ok(Some(named))
     }
@@ -424,7 +425,8 @@ async fn require_namespace(connection: &Connection) -> Result<(), Failure> {
     parse_name(name).map_err(|why| FailureKind::Usage.with_message(format!("-n {}: {why}", shell_quote(name))))?;
     match Api::<Namespace>::all(connection.client.clone()).get_opt(name).await {
         Ok(None) => Err(FailureKind::NotFound.with_message(format!(
-            "there is no Kubernetes namespace {name}.\nChoose the team's with -n, or create it: kubectl create namespace {name}"
+            "there is no Kubernetes namespace {name}.\nChoose the team's with -n, or create it: kubectl create \
+             namespace {name}"
         ))),
         // Not everyone may read Namespaces.
         Ok(Some(_)) | Err(_) => Ok(()),

@@ -202,8 +202,8 @@ fn find_sources<'s>(
     let target = input.projection_name();
     if state.config_maps.contains_key(&target) && !is_own_projection(input, state, &target) {
         return Err(FailureKind::Rejected.with_message(format!(
-            "ConfigMap {target} exists, and the projection needs that name.\nRename the ConfigMap, or choose another name with --name. \
-             If `offboard` has handed it back, adopt it:\n  {}",
+            "ConfigMap {target} exists, and the projection needs that name.\nRename the ConfigMap, or choose another \
+             name with --name. If `offboard` has handed it back, adopt it:\n  {}",
             input.first_command("--adopt --apply")
         )));
     }
@@ -224,7 +224,8 @@ fn find_sources<'s>(
         return Ok(None);
     }
     Err(FailureKind::Usage.with_message(format!(
-        "{workload} uses no ConfigMap with values that can move.\nAdd --reader if it reads over HTTP, or leave it out to set up only the team"
+        "{workload} uses no ConfigMap with values that can move.\nAdd --reader if it reads over HTTP, or leave it out \
+         to set up only the team"
     )))
 }
 

@@ -75,12 +75,12 @@ fn rebuild_comments(input: &Input, rebuild: &Rebuild) -> Result<String, Failure>
     let path = &input.args.path;
     parts.push(if input.args.gitops.is_some() {
         format!(
-            "#cluster| # Warning: rootAdmins gives the GitOps account every role in every path. To avoid that, leave it\n\
-             #cluster| # out, and have a person declare an ancestor of {path} with the account as its admin.\n"
+            "#cluster| # Warning: rootAdmins gives the GitOps account every role in every path. To avoid that, leave \
+             it\n#cluster| # out, and have a person declare an ancestor of {path} with the account as its admin.\n"
         )
-} else {
-format!("# With --gitops, this also prints the roles that Argo CD or Flux needs to declare {path}.\n")
-});
+    } else {
+        format!("# With --gitops, this also prints the roles that Argo CD or Flux needs to declare {path}.\n")
+    });
     Ok(parts.concat())
 }
 

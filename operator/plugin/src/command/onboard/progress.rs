@@ -186,9 +186,12 @@ fn unfinished_rollout(input: &Input, state: &State) -> Option<String> {
         );
     (!is_over).then(|| {
         format!(
-            "The values must first reach the other workloads ({}: {}). To wait:\n  kubectl -n {} wait --for condition=Delivered \
-             --timeout 30m configset/{}",
-            delivered.reason, delivered.message, input.namespace, set.name_any()
+            "The values must first reach the other workloads ({}: {}). To wait:\n  kubectl -n {} wait --for \
+             condition=Delivered --timeout 30m configset/{}",
+            delivered.reason,
+            delivered.message,
+            input.namespace,
+            set.name_any()
         )
     })
 }

@@ -42,8 +42,8 @@ pub(super) fn patch(
     let connection = state.connection();
     if connection.is_none() && state.config_namespace.as_ref().is_some_and(is_in_force) {
         return Err(FailureKind::Rejected.with_message(format!(
-            "ConfigNamespace {} has no status.connection, so the address and the CA are unknown.\nUpgrade the CRDs and the \
-             operator to 0.4.0 or later, then run this again",
+            "ConfigNamespace {} has no status.connection, so the address and the CA are unknown.\nUpgrade the CRDs and \
+             the operator to 0.4.0 or later, then run this again",
             input.name
         )));
     }
@@ -58,8 +58,8 @@ pub(super) fn patch(
         notes.extend(workload.gitops_note());
         notes.extend((account(workload) == DEFAULT_ACCOUNT).then(|| {
             format!(
-                "{workload} runs as the ServiceAccount {DEFAULT_ACCOUNT}, so every pod in {} that names no other can read \
-                 {}. To avoid that, first give it a serviceAccountName of its own",
+                "{workload} runs as the ServiceAccount {DEFAULT_ACCOUNT}, so every pod in {} that names no other can \
+                 read {}. To avoid that, first give it a serviceAccountName of its own",
                 input.namespace, input.args.path
             )
         }));
@@ -80,7 +80,8 @@ pub(super) fn obstacle(input: &Input, state: &State, workload: &Workload, desire
     let ca = state.connection()?.ca_config_map.as_ref()?;
     (!state.config_maps.contains_key(ca)).then(|| {
         format!(
-            "ConfigMap {ca} with the CA does not exist; to write it, the operator needs the role {PROJECTOR_ROLE} in {}",
+            "ConfigMap {ca} with the CA does not exist; to write it, the operator needs the role {PROJECTOR_ROLE} in \
+             {}",
             input.namespace
         )
     })

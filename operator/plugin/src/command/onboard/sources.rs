@@ -88,7 +88,8 @@ pub(super) fn chosen<'s>(
         let Some(map) = state.config_maps.get(name) else {
             if references.iter().any(|it| it.name == *name && !it.is_optional) {
                 return Err(FailureKind::NotFound.with_message(format!(
-                    "the workload needs ConfigMap {name}, which does not exist.\nCreate it, or name the others with --configmap"
+                    "the workload needs ConfigMap {name}, which does not exist.\nCreate it, or name the others with \
+                     --configmap"
                 )));
             }
             notes.push(format!("the optional ConfigMap {name} does not exist, and is left out"));

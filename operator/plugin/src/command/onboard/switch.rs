@@ -36,7 +36,8 @@ pub(super) fn patch(
                 let items: Vec<_> = keys.keys().map(|key| json!({"key": key, "path": key})).collect();
                 operations.push(add(&format!("{}/items", reference.pointer), items));
                 notes.push(format!(
-                    "volume {volume} gets `items`, so that it keeps exactly the files of ConfigMap {}; list new files there",
+                    "volume {volume} gets `items`, so that it keeps exactly the files of ConfigMap {}; list new files \
+                     there",
                     reference.name
                 ));
             }

@@ -36,7 +36,8 @@ pub(super) fn choose(
     let is_decided = workflow.is_some_and(|it| it.auto_undo.is_some());
     if canary == Canary::Planned && !is_first_rollout && !is_decided {
         notes.push(format!(
-            "ConfigNamespace {name} keeps its workflow. To undo every change whose rollout fails, set spec.workflow.autoUndo"
+            "ConfigNamespace {name} keeps its workflow. To undo every change whose rollout fails, set \
+             spec.workflow.autoUndo"
         ));
     }
     if !is_first_rollout || is_decided || unobservable_warning(input, state, workload).is_some() {

@@ -122,8 +122,8 @@ pub(super) fn select<'w>(
                 .kind
                 .map_or_else(|| "Deployment or StatefulSet".to_owned(), |kind| resource(kind).kind);
             return Err(FailureKind::NotFound.with_message(format!(
-                "there is no {kind} {name} in namespace {namespace}.\n`kubectl -n {namespace} get deployments,statefulsets` \
-                 lists them"
+                "there is no {kind} {name} in namespace {namespace}.\n`kubectl -n {namespace} get \
+                 deployments,statefulsets` lists them"
             )));
         }
     };

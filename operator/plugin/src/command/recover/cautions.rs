@@ -41,7 +41,12 @@ pub(super) fn reverted_keys(
         live.expires_at.is_some() || since.is_some_and(|time| live.published_at.as_millis() >= time.as_millisecond())
     };
     let keys = shown_keys(changes.keys().filter(|key| values.get(*key).is_some_and(is_recent)));
-    (!keys.is_empty()).then(|| format!("this reverts keys that are temporary or were published since the restore: {keys}. Submit them again afterwards"))
+    (!keys.is_empty()).then(|| {
+        format!(
+            "this reverts keys that are temporary or were published since the restore: {keys}. Submit them again \
+             afterwards"
+        )
+    })
 }
 
 #[cfg(test)]

@@ -47,7 +47,8 @@ pub(super) async fn step(recovery: &mut Recovery, object: &ConfigNamespace) -> R
     if origin == Origin::LostCluster || stamp::is_refused(object) {
         if !is_lost {
             return Err(FailureKind::Rejected.with_message(format!(
-                "nothing shows that the earlier cluster accepted this spec, so it is not submitted in your name.\nFirst {}",
+                "nothing shows that the earlier cluster accepted this spec, so it is not submitted in your \
+                 name.\nFirst {}",
                 stamp::renewal_advice(object)
             )));
         }
@@ -92,7 +93,8 @@ async fn delegate(recovery: &mut Recovery, object: &ConfigNamespace) -> Result<S
     );
     if let Some(missing) = delegation::patch(&cluster, &namespace, &path) {
         return Err(FailureKind::Rejected.with_message(format!(
-            "spec.delegations of the ConfmanCluster does not give it to {namespace}.\nA root admin adds that with:\n  {}",
+            "spec.delegations of the ConfmanCluster does not give it to {namespace}.\nA root admin adds that with:\n  \
+             {}",
             missing.command()
         )));
     }

@@ -23,9 +23,9 @@ pub(super) fn print(options: &Options, object: &ConfigNamespace, is_decision: bo
     let name = object.metadata.name.as_deref().unwrap_or_default();
     if is_decision {
         return Err(FailureKind::Usage.with_message(format!(
-            "the nodes do not run the rollout of ConfigNamespace {name} yet: that needs cluster version 5, and no running \
-             or failed change.\n\
-             `{KUBECTL_CONFMAN} rollout status {name}` shows its workloads; undo or revert a request to stop its change"
+            "the nodes do not run the rollout of ConfigNamespace {name} yet: that needs cluster version 5, and no \
+             running or failed change.\n`{KUBECTL_CONFMAN} rollout status {name}` shows its workloads; undo or revert \
+             a request to stop its change"
         )));
     }
     options.output.print(object, || render(object))

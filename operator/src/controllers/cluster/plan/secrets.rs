@@ -15,15 +15,16 @@ pub(crate) fn key_secrets_phase(observed: &Observed) -> Option<ClusterPhase> {
     if let Some(MissingSecret { purpose, name }) = observed.missing_secrets.first() {
         let cause = match purpose {
             SecretPurpose::ApiKeys => Reason::ApiKeysSecretMissing.with(format!(
-                    "spec.auth.apiKeysSecretRef.name: there is no Secret {name} in Kubernetes namespace {namespace}; no API key \
-                     works until it exists, with one entry a key: its name, and sha256:<hex> of its text (confman-node keys generate)"
-                )),
+                "spec.auth.apiKeysSecretRef.name: there is no Secret {name} in Kubernetes namespace {namespace}; no \
+                 API key works until it exists, with one entry a key: its name, and sha256:<hex> of its text \
+                 (confman-node keys generate)"
+            )),
             SecretPurpose::EncryptionKeys => Reason::EncryptionKeySecretMissing.with(format!(
-                    "spec.encryptionKeySecretRef.name: there is no Secret {name} in Kubernetes namespace {namespace}; secret values \
-                     can neither be written nor read until it exists. A cluster with encrypted values needs its original keys: \
-                     restore the Secret. For a new one: kubectl -n {namespace} create secret generic {name} \
-                     --from-literal={ENCRYPTION_KEYS_ENTRY}=\"first:$(openssl rand -base64 32)\""
-                )),
+                "spec.encryptionKeySecretRef.name: there is no Secret {name} in Kubernetes namespace {namespace}; \
+                 secret values can neither be written nor read until it exists. A cluster with encrypted values needs \
+                 its original keys: restore the Secret. For a new one: kubectl -n {namespace} create secret generic \
+                 {name} --from-literal={ENCRYPTION_KEYS_ENTRY}=\"first:$(openssl rand -base64 32)\""
+            )),
         };
         return Some(ClusterPhase::Stalled(cause));
     }
@@ -64,17 +65,22 @@ fn certificate_phase(
     let namespace = ClusterNames::for_cluster(&observed.cluster).namespace;
     match certificate {
         ServingCertificate::Available(_) => None,
-        ServingCertificate::Missing(name) if mode == TlsMode::CertManager => Some(ClusterPhase::Changing(Reason::CertificatePending.with(format!(
-                "cert-manager has not issued the certificate for clients yet: kubectl -n {namespace} describe certificate {name}. \
-                 A public issuer needs spec.tls.includeServiceNames: false. {consequence}"
-            )))),
-        ServingCertificate::Missing(name) => Some(ClusterPhase::Stalled(Reason::CertificateSecretMissing.with(format!(
-                "spec.tls.secretRef.name: there is no Secret {name} with tls.crt and tls.key in Kubernetes namespace {namespace}. Make \
-                 it: kubectl -n {namespace} create secret tls {name} --cert=FILE --key=FILE. {consequence}"
-            )))),
+        ServingCertificate::Missing(name) if mode == TlsMode::CertManager => {
+            Some(ClusterPhase::Changing(Reason::CertificatePending.with(format!(
+                "cert-manager has not issued the certificate for clients yet: kubectl -n {namespace} describe \
+                 certificate {name}. A public issuer needs spec.tls.includeServiceNames: false. {consequence}"
+            ))))
+        }
+        ServingCertificate::Missing(name) => {
+            Some(ClusterPhase::Stalled(Reason::CertificateSecretMissing.with(format!(
+                "spec.tls.secretRef.name: there is no Secret {name} with tls.crt and tls.key in Kubernetes namespace \
+                 {namespace}. Make it: kubectl -n {namespace} create secret tls {name} --cert=FILE --key=FILE. \
+                 {consequence}"
+            ))))
+        }
         ServingCertificate::NoCertManager => Some(ClusterPhase::Stalled(Reason::CertManagerMissing.with(format!(
-                "spec.tls.mode: certManager needs cert-manager, and this Kubernetes has no kind {CERTIFICATE_KIND} of {CERT_MANAGER_API_VERSION}. \
-                 Install it, or choose the mode managed or secret. {consequence}"
-            )))),
+            "spec.tls.mode: certManager needs cert-manager, and this Kubernetes has no kind {CERTIFICATE_KIND} of \
+             {CERT_MANAGER_API_VERSION}. Install it, or choose the mode managed or secret. {consequence}"
+        )))),
     }
 }

@@ -352,9 +352,8 @@ mod tests {
     fn default_anti_affinity_is_dropped_with_spread_constraints() {
         let has_anti_affinity = |config: Value| {
             let cluster = ConfmanCluster::new("demo", spec(json!({"placement": config})));
-            json!(scheduling_pod_spec(&cluster, &LabelSelector::default()).expect("a pod"))["affinity"]["podAntiAffinity"]
-                .to_string()
-                .contains(HOSTNAME_LABEL)
+            let pod = json!(scheduling_pod_spec(&cluster, &LabelSelector::default()).expect("a pod"));
+            pod["affinity"]["podAntiAffinity"].to_string().contains(HOSTNAME_LABEL)
         };
         assert!(has_anti_affinity(json!({})));
         let racks = json!({"topologyKey": "rack", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"});

@@ -32,7 +32,8 @@ fn missing_pod_problem(observed: &Observed, ordinal: usize) -> Option<StartupPro
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
     (ordinal < spec_replicas(set)).then(|| StartupProblem {
         message: format!(
-            "the pod was not created, possibly because of a quota: kubectl -n {namespace} describe statefulset {cluster} says why"
+            "the pod was not created, possibly because of a quota: kubectl -n {namespace} describe statefulset \
+             {cluster} says why"
         ),
         is_permanent: false,
     })

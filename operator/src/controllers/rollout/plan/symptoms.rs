@@ -74,15 +74,27 @@ pub(super) fn judge(
     match unwell {
         Some(pod) if pod_has_exited && exits + 1 >= MAX_EXITS => Some((
             DeliveryState::Failed,
-            format!("containers have exited in {MAX_EXITS} pods with the change, last in pod {}", pod.name),
+            format!(
+                "containers have exited in {MAX_EXITS} pods with the change, last in pod {}",
+                pod.name
+            ),
         )),
-        Some(pod) if is_unready(pod) && has_earlier && unready_seconds + pod_unready_seconds > deadline.as_secs().into() => Some((
-            DeliveryState::Failed,
-            format!("its pods together were not ready within the deadline of {deadline}; {}", describe_pod(pod)),
-        )),
+        Some(pod)
+            if is_unready(pod) && has_earlier && unready_seconds + pod_unready_seconds > deadline.as_secs().into() =>
+        {
+            Some((
+                DeliveryState::Failed,
+                format!(
+                    "its pods together were not ready within the deadline of {deadline}; {}",
+                    describe_pod(pod)
+                ),
+            ))
+        }
         None if has_earlier && workload.desired == 0 && !observed.is_urgent() => Some((
             DeliveryState::Waiting,
-            "it was scaled to zero while its pod with the change was unhealthy. Scale it up, or abort or promote the change".to_owned(),
+            "it was scaled to zero while its pod with the change was unhealthy. Scale it up, or abort or promote the \
+             change"
+                .to_owned(),
         )),
         Some(_) | None => None,
     }

@@ -27,8 +27,8 @@ pub(super) fn let_deploys_pass(
     if state.config_namespace.is_none() {
         if input.must_protect_inherited {
             notes.push(format!(
-                "{path} inherits workflow.protectInherited: true, so while it requires approval, deploys to {above} are \
-                 denied. To avoid that, choose a path that is not below {above}"
+                "{path} inherits workflow.protectInherited: true, so while it requires approval, deploys to {above} \
+                 are denied. To avoid that, choose a path that is not below {above}"
             ));
             return;
         }

@@ -46,9 +46,9 @@ pub(super) fn is_stale(input: &Input, state: &State, workload: &Workload, map: &
         return Ok(true);
     }
     Err(FailureKind::Rejected.with_message(format!(
-        "reconnecting {workload} would drop these keys of ConfigMap {name}, which {path} does not deliver: {}.\nPublish \
-         them through ConfigSet {}, or remove them from the ConfigMap, and run this again. If this ConfigMap never \
-         moved to Confman, name the others with --configmap",
+        "reconnecting {workload} would drop these keys of ConfigMap {name}, which {path} does not deliver: \
+         {}.\nPublish them through ConfigSet {}, or remove them from the ConfigMap, and run this again. If this \
+         ConfigMap never moved to Confman, name the others with --configmap",
         comma_separated(unknown),
         input.name
     )))
@@ -78,8 +78,8 @@ pub(super) fn require_unambiguous(input: &Input, maps: &[&ConfigMap]) -> Result<
             let (first_bytes, first) = *seen.entry(key).or_insert((bytes, map));
             if first_bytes != bytes {
                 return Err(FailureKind::Usage.with_message(format!(
-                    "{key} differs between ConfigMaps {} and {}, and reconnecting would give both the value in {}.\nName \
-                     only the ConfigMaps that moved to Confman with --configmap",
+                    "{key} differs between ConfigMaps {} and {}, and reconnecting would give both the value in \
+                     {}.\nName only the ConfigMaps that moved to Confman with --configmap",
                     first.name_any(),
                     map.name_any(),
                     input.args.path

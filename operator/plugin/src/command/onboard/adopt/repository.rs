@@ -47,9 +47,9 @@ pub(super) fn obstacle(input: &Input, state: &State, map: &ConfigMap) -> Option<
     }
     if map.annotations().contains_key(HELM_HOOK_ANNOTATION) {
         found.push(format!(
-            "it is a Helm hook, which each deploy deletes. Remove the annotations helm.sh/hook, helm.sh/hook-weight and \
-             helm.sh/hook-delete-policy from its template. Then delete it and deploy at once:\n  \
-             kubectl -n {namespace} delete configmap {name}"
+            "it is a Helm hook, which each deploy deletes. Remove the annotations helm.sh/hook, helm.sh/hook-weight \
+             and helm.sh/hook-delete-policy from its template. Then delete it and deploy at once:\n  kubectl -n \
+             {namespace} delete configmap {name}"
         ));
     }
     let limit = ConfigKey::MAX_BYTES - FOLDER_SEPARATOR.len();
@@ -58,7 +58,8 @@ pub(super) fn obstacle(input: &Input, state: &State, map: &ConfigMap) -> Option<
         .find(|key| name.len() + key.len() > limit)
     {
         found.push(format!(
-            "its name and its key {key} have more than {limit} bytes together. Shorten either in the manifests, and deploy"
+            "its name and its key {key} have more than {limit} bytes together. Shorten either in the manifests, and \
+             deploy"
         ));
     }
     (!found.is_empty()).then(|| found.join("\nAlso, "))

@@ -83,8 +83,8 @@ fn members(
     for sharer in state.consumers.sharers(workload, config_maps) {
         match sharer.object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) {
             Some(owner) if *owner != input.name => notes.push(format!(
-                "{sharer} shares a ConfigMap, but ConfigNamespace {owner} rolls it out, so no change of {} restarts it. \
-                 Restart it yourself, or give it a ConfigMap of its own",
+                "{sharer} shares a ConfigMap, but ConfigNamespace {owner} rolls it out, so no change of {} restarts \
+                 it. Restart it yourself, or give it a ConfigMap of its own",
                 input.args.path
             )),
             Some(_) | None => members.push(sharer),

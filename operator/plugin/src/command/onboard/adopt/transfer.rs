@@ -39,13 +39,13 @@ pub(super) fn extend_plan(
     let (from, to, names) = (&origin.object.spec.path, &input.args.path, &origin.config_maps);
     plan.moves_from = Some(from.clone());
     plan.notes.push(format!(
-        "{workload} moves from {from} to {to} with ConfigMap {}, and no pod restarts. The old keys and their history stay \
-         in {from}, where a change no longer reaches it: delete them afterwards, also from any ConfigSet",
+        "{workload} moves from {from} to {to} with ConfigMap {}, and no pod restarts. The old keys and their history \
+         stay in {from}, where a change no longer reaches it: delete them afterwards, also from any ConfigSet",
         comma_separated(names)
     ));
     plan.notes.push(format!(
-        "if Git has ConfigNamespace {} or Confman's annotations, suspend its sync until you have committed what `onboard` \
-         prints for both paths after the move",
+        "if Git has ConfigNamespace {} or Confman's annotations, suspend its sync until you have committed what \
+         `onboard` prints for both paths after the move",
         origin.object.name_any()
     ));
     let is_moved = |name: &&String| {

@@ -26,7 +26,8 @@ pub(super) fn check_listed(input: &Input, groups: &BTreeMap<&ObjectId, Group<'_>
         {
             let key = key.shown();
             return Err(FailureKind::Usage.with_message(format!(
-                "--final: no manifest sets {key} in {path}; add its ConfigNamespace and a ConfigSet with its value with -f"
+                "--final: no manifest sets {key} in {path}; add its ConfigNamespace and a ConfigSet with its value \
+                 with -f"
             )));
         }
     }

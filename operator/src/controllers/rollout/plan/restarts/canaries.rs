@@ -152,7 +152,8 @@ impl Restarts<'_> {
         }
         (status.tries >= MAX_TRIES).then(|| {
             Shortfall::Blocked(format!(
-                "{MAX_TRIES} replacement pods in a row have started without the change. {UNKNOWN_POD_HINT}. Delete a pod to try again"
+                "{MAX_TRIES} replacement pods in a row have started without the change. {UNKNOWN_POD_HINT}. Delete a \
+                 pod to try again"
             ))
         })
     }

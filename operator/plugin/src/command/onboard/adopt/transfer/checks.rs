@@ -89,7 +89,8 @@ fn unfinished_changes(input: &Input, state: &State, origin: &Origin) -> Vec<Stri
         || deploys.any(|it| !matches!(it.state, DeployState::Ignored | DeployState::Undone))
     {
         found.push(format!(
-            "A change or a deploy is unfinished. Wait for it, or take it back:\n  {KUBECTL_CONFMAN} rollout status {owner}"
+            "A change or a deploy is unfinished. Wait for it, or take it back:\n  {KUBECTL_CONFMAN} rollout status \
+             {owner}"
         ));
     }
     for map in maps.iter().filter(|map| adoption::is_paused(&map.metadata)) {
