@@ -1,13 +1,14 @@
 //! Lints for the repository itself: dead files, file names, crate dependencies, imports, banned words, links,
-//! scripts and the nightly list. Run them with `cargo test --workspace --test tidy`.
+//! scripts, the nightly list and code that rustfmt skips. Run them with `cargo test --workspace --test tidy`.
 //!
-//! Each check is a pure function from the tracked files to findings, so its tests can supply a violation as text.
+//! Each check is a function from the tracked files to findings, so its tests can supply a violation as text.
 
 pub mod cited_tests;
 #[doc(hidden)]
 mod compat;
 pub mod dead_files;
 pub mod dependencies;
+pub mod formatting;
 pub mod imports;
 pub mod links;
 pub mod names;

@@ -1,5 +1,7 @@
 //! A minimal Rust tokenizer, and the module tree that a crate root declares.
 
+use std::ops::Range;
+
 use crate::TrackedFile;
 
 /// One module, in its own file or inline.
@@ -14,21 +16,27 @@ pub(crate) struct Module<'a> {
 /// Splits `text` into identifiers, `::` and single punctuation marks. Comments are dropped, and each string or
 /// character literal becomes `"`.
 pub(crate) fn tokenize(text: &str) -> Vec<&str> {
+    tokenize_with_spans(text).into_iter().map(|(token, _)| token).collect()
+}
+
+/// Like [`tokenize`], with the bytes of `text` that each token stands for.
+pub(crate) fn tokenize_with_spans(text: &str) -> Vec<(&str, Range<usize>)> {
     let mut found = Vec::new();
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
+        let start = text.len() - rest.len();
         let word = rest
             .find(|c: char| !c.is_alphanumeric() && c != '_')
             .unwrap_or(rest.len());
         let length = if let Some(length) = comment_length(rest) {
             length
         } else if let Some(length) = literal_length(rest, word) {
-            found.push("\"");
+            found.push(("\"", start..start + length));
             length
         } else {
             let punctuation = if rest.starts_with("::") { 2 } else { first.len_utf8() };
             let length = word.max(punctuation);
-            found.push(&rest[..length]);
+            found.push((&rest[..length], start..start + length));
             length
         };
         rest = rest.get(length..).unwrap_or_default().trim_start();

@@ -3,7 +3,8 @@
 use std::process::Command;
 
 use confman_tidy::{
-    self as tidy, Finding, cited_tests, dead_files, dependencies, imports, links, names, nightly, scripts, words,
+    self as tidy, Finding, cited_tests, dead_files, dependencies, formatting, imports, links, names, nightly, scripts,
+    words,
 };
 
 #[test]
@@ -14,6 +15,11 @@ fn file_names_and_headers_follow_conventions() -> anyhow::Result<()> {
 #[test]
 fn files_contain_no_banned_words() -> anyhow::Result<()> {
     tidy::expect_none(words::check(&tidy::tracked_files(&tidy::repository_root())?))
+}
+
+#[test]
+fn rustfmt_skips_no_code() -> anyhow::Result<()> {
+    tidy::expect_none(formatting::check(&tidy::tracked_files(&tidy::repository_root())?)?)
 }
 
 #[test]
