@@ -22,7 +22,11 @@ pub(super) fn render_plan(cluster: &ConfmanCluster, added: &[Principal], teams: 
         comma_separated(std::iter::once(&home).chain(teams))
     )];
     if !cluster.spec.root_admins.is_empty() {
-        lines.push("If Helm, Argo CD or Flux applies spec.rootAdmins, it may try to set the list back. Add the new admins there too.".to_owned());
+        lines.push(
+            "If Helm, Argo CD or Flux applies spec.rootAdmins, it may try to set the list back. Add the new \
+             admins there too."
+                .to_owned(),
+        );
     }
     sanitize(&lines.join("\n"))
 }
