@@ -147,7 +147,7 @@ pub(crate) fn open_request<V: StateView>(
 }
 
 /// Returns the version to restore if `submission` asks for no more than the rollback route would do at once: one key,
-/// without publishing options. Only a pending request has an `effect`.
+/// without publishing options, and in the caller's own name. Only a pending request has an `effect`.
 fn find_instant_rollback<V: StateView>(
     context: &Context<'_, V>,
     submission: &Submission<'_>,
@@ -165,6 +165,7 @@ fn find_instant_rollback<V: StateView>(
         && spec.operation == Operation::Rollback
         && spec.more.is_empty()
         && spec.terms.is_empty()
+        && spec.on_behalf_of.is_empty()
         && is_authorized(iter_lineage(lineage), &caller.actor, Action::Rollback);
     let Some(number) = spec.to_version.filter(|_| is_eligible) else {
         return Ok(None);
