@@ -80,6 +80,8 @@ pub(crate) struct Observed {
     pub pods: Vec<Option<ObservedPod>>,
     /// The `PersistentVolumeClaim`s, by pod ordinal; `None` if a claim does not exist.
     pub claims: Vec<Option<ObservedClaim>>,
+    /// Whether any claim exists. An earlier cluster of this name may have had more pods than `claims` covers.
+    pub has_claims: bool,
     /// How long each node has been unreachable, by pod ordinal; `None` if it responds.
     pub unreachable_for: Vec<Option<Duration>>,
     /// Why each unreachable node cannot come back by itself, if known, by pod ordinal.

@@ -58,6 +58,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     let stateful_set = get_stateful_set(&names, context).await?;
     let pod_count = node_count(cluster).max(stateful_set.as_ref().map_or(0, spec_replicas));
     let addresses = context.node_clients().addresses(cluster, pod_count);
+    let (claims, has_claims) = volumes::observe(&names, addresses.len(), context).await?;
     let certificate_state = |secret: Option<&Secret>, nodes, hosts| {
         let subjects = resources::secrets::CertificateSubjects {
             cluster_id: &id,
@@ -95,7 +96,8 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         deferred_tls,
         stateful_set,
         pods: pods::observe(&names, addresses.len(), context).await?,
-        claims: volumes::observe(&names, addresses.len(), context).await?,
+        claims,
+        has_claims,
         unreachable_for: Vec::new(),
         node_losses: Vec::new(),
         node_statuses: Vec::new(),

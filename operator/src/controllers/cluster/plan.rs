@@ -121,9 +121,7 @@ fn certificate_renewal_steps(observed: &Observed) -> Vec<Step> {
 /// Whether a new cluster finds only the Secrets of an earlier one, and no data. Sharing the CA admits no old node, since
 /// each certificate names its cluster's ID.
 fn may_take_over_ca(observed: &Observed) -> bool {
-    !observed.is_bootstrapped()
-        && observed.cluster.spec.adopt_cluster_id.is_none()
-        && observed.claims.iter().all(Option::is_none)
+    !observed.is_bootstrapped() && observed.cluster.spec.adopt_cluster_id.is_none() && !observed.has_claims
 }
 
 /// Returns the stall message if the Secrets belong to an earlier cluster of the same name. Secrets and volumes outlive

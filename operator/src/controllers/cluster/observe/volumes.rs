@@ -14,12 +14,13 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::context::Context;
 
-/// Returns the first `count` volume claims of the cluster by pod ordinal, with `None` for a missing claim.
+/// Returns the first `count` volume claims of the cluster by pod ordinal, with `None` for a missing claim, and whether it
+/// has any at all.
 pub(crate) async fn observe(
     names: &ClusterNames,
     count: usize,
     context: &Context,
-) -> Result<Vec<Option<ObservedClaim>>, Error> {
+) -> Result<(Vec<Option<ObservedClaim>>, bool), Error> {
     let api = context.namespaced_api::<PersistentVolumeClaim>(&names.namespace);
     let listed = api
         .list(&ListParams::default().labels(&names.pod_label_selector()))
@@ -28,7 +29,7 @@ pub(crate) async fn observe(
     let by_name = listed.iter().map(|claim| (claim.name_any(), to_observed_claim(claim)));
     let mut found: BTreeMap<_, _> = by_name.collect();
     let claim = |ordinal| found.remove(&names.claim(ordinal)).flatten();
-    Ok((0..count).map(claim).collect())
+    Ok(((0..count).map(claim).collect(), !listed.items.is_empty()))
 }
 
 fn to_observed_claim(claim: &PersistentVolumeClaim) -> Option<ObservedClaim> {

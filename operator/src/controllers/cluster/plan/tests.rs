@@ -69,6 +69,7 @@ pub(crate) fn starting_cluster() -> Observed {
         stateful_set: None,
         pods: vec![None; 3],
         claims: vec![None; 3],
+        has_claims: false,
         unreachable_for: vec![None; 3],
         node_losses: vec![None; 3],
         node_statuses: vec![None; 3],
@@ -207,7 +208,7 @@ fn plan_steps_match_snapshot_for_each_state() {
     };
     let other_cluster = Observed {
         ca_secret: SecretState::OtherCluster("cluster-0".to_owned()),
-        claims: vec![None, Some(super::change::tests::claim("1Gi", None)), None],
+        has_claims: true,
         ..starting_cluster()
     };
     let ca_deleted = Observed {
