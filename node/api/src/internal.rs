@@ -59,8 +59,9 @@ pub use confman_core::identity::{Forge, ForgeKind, Identity, Preset, aws_session
 pub use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings};
 pub use confman_core::outcome::{Outcome, Rejection};
 pub use confman_core::proposal::{
-    DeclareNamespace, DeclaredAccess, DeclaredRoles, FailedRollout, GovernCluster, RegisterStampKey, ReleaseNamespace,
-    RetireStampKey, Review as ReviewSource, ReviewRequest, SubmitRequest, WithdrawCause, WithdrawRequest,
+    DeclareNamespace, DeclaredAccess, DeclaredLogins, DeclaredRoles, FailedRollout, GovernCluster, RegisterStampKey,
+    ReleaseNamespace, RetireStampKey, Review as ReviewSource, ReviewRequest, SubmitRequest, WithdrawCause,
+    WithdrawRequest,
 };
 pub use confman_core::publish_request::{
     Decision, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,

@@ -33,7 +33,8 @@ pub use entry::{
     DeleteDraft, DeleteEntry, MarkRotationDue, Precondition, PutDraft, PutEntry, RollBackEntry, UpdateEntryMetadata,
 };
 pub use maintenance::{
-    Checkpoint, CompareReplicas, DeclaredAccess, DeclaredRoles, RaiseClusterVersion, RecoverAdmins, RecoverCluster,
+    Checkpoint, CompareReplicas, DeclaredAccess, DeclaredLogins, DeclaredRoles, RaiseClusterVersion, RecoverAdmins,
+    RecoverCluster,
 };
 pub use request::{
     ActivateStandby, AddComment, AuthenticatedReview, DismissApproval, FailedRollout, OpenRequest, PublishHeld,

@@ -270,6 +270,8 @@ async fn quorum_loss_is_reported_and_recovered_after_approval() {
         claims.must_delete(&format!("data-demo-{ordinal}")).await;
         pods.must_delete(&format!("demo-{ordinal}")).await;
     }
+    let revoked = json!({"roles": {"viewer": ["key:reader"], "editor": ["user:ada"], "publisher": ["user:bob"]}});
+    world.change_namespace("payments", "platform", revoked).await;
     let advice = world.wait_cluster_reason("QuorumLost").await;
     for expected in ["demo-1", "demo-2", &format!("confman.io/recover-quorum={lost}")] {
         assert!(advice.contains(expected), "{expected}: {advice}");
@@ -287,6 +289,12 @@ async fn quorum_loss_is_reported_and_recovered_after_approval() {
     .await;
     assert_eq!(recovered, Some(format!("{lost}-2")));
     assert!(world.read("api-version").await.is_some(), "what was published is kept");
+    let namespaces = json!(world.node_namespaces().await).to_string();
+    assert!(
+        namespaces.contains("user:bob") && !namespaces.contains("user:cleo"),
+        "{namespaces}"
+    );
+    world.restamp("payments", "platform").await;
     world.wait_state("open", "Withdrawn").await;
     world.submit_pending("next", "v3").await;
 }

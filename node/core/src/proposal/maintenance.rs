@@ -38,6 +38,16 @@ pub struct DeclaredAccess {
     /// The root admins of the `ConfmanCluster`, including its owner.
     pub root_admins: BTreeSet<Principal>,
     pub namespaces: Vec<DeclaredRoles>,
+    pub logins: DeclaredLogins,
+}
+
+/// The ways to log in that `spec.identity` of the `ConfmanCluster` allows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeclaredLogins {
+    pub anonymous_reads: bool,
+    pub issuer_urls: BTreeSet<String>,
+    pub client_certificates: bool,
 }
 
 /// The roles in the spec of one `ConfigNamespace`.

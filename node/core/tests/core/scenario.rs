@@ -351,6 +351,7 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
             request.failure().unwrap_or("none").to_owned()
         }
         ["status", name] => git::describe_status(world, &world.request(&id(name)).expect("the request exists")),
+        ["setting", "identity", field] => serde_json::json!(world.cluster().identity)[field].to_string(),
         ["setting", at, field] => {
             let governance = world.namespace(at).map(|it| serde_json::json!(it.settings.governance));
             let pointer = format!("/{}", field.replace('.', "/"));

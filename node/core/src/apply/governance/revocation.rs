@@ -18,10 +18,36 @@ use crate::namespace::{Claim, ConfigNamespace, RoleAssignments};
 use crate::outcome::Rejection;
 use crate::ownership::are_two_people;
 use crate::principal::Principal;
-use crate::proposal::{DeclaredRoles, RecoverCluster};
+use crate::proposal::{DeclaredAccess, DeclaredRoles, RecoverCluster};
 use crate::state::StateView;
 
-const AUDIT_COMMENT: &str = "cluster-recovered: the roles follow the manifest";
+const ROLES_COMMENT: &str = "cluster-recovered: the roles follow the manifest";
+const LOGINS_COMMENT: &str = "cluster-recovered: the logins follow the manifest";
+
+/// Returns `recovered` without the ways to log in that the manifest does not allow.
+pub(crate) fn revoke_undeclared_logins(
+    journal: &mut Journal,
+    recovered: &Identity,
+    command: &RecoverCluster,
+) -> Identity {
+    let mut identity = recovered.clone();
+    if let Some(DeclaredAccess { logins, .. }) = &command.declared_access {
+        identity.anonymous_reads &= logins.anonymous_reads;
+        identity
+            .issuers
+            .retain(|issuer| logins.issuer_urls.contains(&issuer.url));
+        identity.client_ca_pem.take_if(|_| !logins.client_certificates);
+    }
+    if identity != *recovered {
+        let event = AuditEventBuilder::new(
+            AuditAction::NamespaceUpdated,
+            &Principal::operator(),
+            &NamespacePath::root(),
+        );
+        journal.record_event(event.comment(Some(LOGINS_COMMENT)));
+    }
+    identity
+}
 
 /// Revokes each role that the manifests do not grant, and returns the root namespace afterwards.
 pub(crate) fn revoke_undeclared_roles<V: StateView>(
@@ -54,6 +80,7 @@ pub(crate) fn revoke_undeclared_roles<V: StateView>(
     let admins = choose_root_admins(
         recovered_roles,
         &declared_roles,
+        &declared.root_admins,
         command.cause,
         &context.cluster()?.identity,
     );
@@ -88,9 +115,13 @@ fn limit_roles(recovered: &RoleAssignments, declared: &RoleAssignments) -> RoleA
 
 /// Keeps the root admins who are still declared. If they are too few to approve their successors, a restore takes the
 /// declared ones, as any new cluster does. Otherwise nobody is removed, lest the recovery lock the cluster.
+///
+/// A successor must be among the `appointed` root admins of the `ConfmanCluster`. The spec of a `ConfigNamespace` for `/`
+/// may be one that the lost cluster had refused.
 fn choose_root_admins(
     recovered: &RoleAssignments,
     declared: &RoleAssignments,
+    appointed: &BTreeSet<Principal>,
     cause: RecoveryCause,
     identity: &Identity,
 ) -> BTreeSet<Principal> {
@@ -101,10 +132,11 @@ fn choose_root_admins(
             && check_root_admins("rootAdmins", admins, identity).is_ok()
     };
     let remaining = &recovered & &declared;
+    let successors = &declared & appointed;
     if can_govern(&remaining) {
         remaining
-    } else if cause == RecoveryCause::Backup && can_govern(&declared) {
-        declared
+    } else if cause == RecoveryCause::Backup && can_govern(&successors) {
+        successors
     } else {
         recovered
     }
@@ -126,6 +158,6 @@ fn write_roles<V: StateView>(
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::operator(), &namespace.path)
         .change(settings_audit_change(Some(&recovered.settings), &namespace.settings));
     write_namespace(journal, namespace.clone());
-    journal.record_event(event.comment(Some(AUDIT_COMMENT)));
+    journal.record_event(event.comment(Some(ROLES_COMMENT)));
     namespace
 }

@@ -15,8 +15,8 @@ use confman_core::namespace::{
 };
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    ActivateStandby, Command, DeclareNamespace, DeclaredAccess, DeclaredRoles, DismissApproval, FailedRollout,
-    GovernCluster, MoveRollout, Precondition, PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins,
+    ActivateStandby, Command, DeclareNamespace, DeclaredAccess, DeclaredLogins, DeclaredRoles, DismissApproval,
+    FailedRollout, GovernCluster, MoveRollout, Precondition, PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins,
     RecoverCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep,
     SubmitRequest, UndoRollout,
 };
@@ -298,7 +298,7 @@ impl<'a> Step<'a> {
         })
     }
 
-    /// `manifest=PATH as=NAME accepted`, with that object's roles.
+    /// `manifest=PATH as=NAME accepted`, with that object's roles, and the cluster's `anonymous` and `issuers=URL,…`.
     fn declared_access(&self, root_admins: &BTreeSet<Principal>) -> Option<DeclaredAccess> {
         let path = path(self.option("manifest")?);
         let Claim {
@@ -316,6 +316,11 @@ impl<'a> Step<'a> {
         Some(DeclaredAccess {
             root_admins: root_admins.clone(),
             namespaces: vec![object],
+            logins: DeclaredLogins {
+                anonymous_reads: self.has("anonymous"),
+                issuer_urls: self.list("issuers").into_iter().map(str::to_owned).collect(),
+                client_certificates: false,
+            },
         })
     }
 

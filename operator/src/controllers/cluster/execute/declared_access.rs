@@ -1,8 +1,8 @@
-//! Lists the roles that the manifests grant, so that a restore or a quorum recovery brings back no revoked access.
+//! Lists the roles and logins that the manifests allow, so that a restore or a quorum recovery brings back no revoked access.
 
 use std::io::Read as _;
 
-use confman_api::internal::{DeclaredAccess, DeclaredRoles};
+use confman_api::internal::{DeclaredAccess, DeclaredLogins, DeclaredRoles};
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use confman_translate as translate;
 use flate2::Compression;
@@ -21,10 +21,15 @@ pub(super) async fn encode(cluster: &ConfmanCluster, context: &Context) -> Resul
     let objects = context.stores().namespaces.clone();
     objects.wait_until_ready().await.map_err(|_| incomplete())?;
     let (objects, names) = (objects.state(), ClusterNames::for_cluster(cluster));
+    let governance = translate::cluster_governance(&cluster.spec).map_err(|_| incomplete())?;
+    let identity = governance.identity;
     let declared = DeclaredAccess {
-        root_admins: translate::cluster_governance(&cluster.spec)
-            .map_err(|_| incomplete())?
-            .root_admins,
+        root_admins: governance.root_admins,
+        logins: DeclaredLogins {
+            anonymous_reads: identity.anonymous_reads,
+            issuer_urls: identity.issuers.into_iter().map(|issuer| issuer.url).collect(),
+            client_certificates: identity.client_ca_pem.is_some(),
+        },
         namespaces: objects
             .iter()
             .filter_map(|object| declared_roles(object, &names))

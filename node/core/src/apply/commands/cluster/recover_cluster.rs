@@ -5,7 +5,7 @@
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
 use crate::apply::governance::owner::turn_review_on;
-use crate::apply::governance::revocation::revoke_undeclared_roles;
+use crate::apply::governance::revocation::{revoke_undeclared_logins, revoke_undeclared_roles};
 use crate::apply::governance::stamp_key::{self, is_registered};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::withdraw_open_request;
@@ -62,6 +62,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
     recoveries.push(recovery);
     let cluster = ClusterRecord {
         cluster_id: command.cluster_id.clone(),
+        identity: revoke_undeclared_logins(&mut journal, &lost_cluster.identity, command),
         recoveries,
         ..lost_cluster.clone()
     };
