@@ -5,7 +5,7 @@ use std::path::Path;
 use confman_core::cluster::RecoveryCause;
 use confman_core::ids::ClusterId;
 use confman_core::state::Change;
-use confman_store_samples::{cluster_id, cluster_record, time};
+use confman_store_samples::{cluster_id, cluster_record, namespace, time};
 
 use super::{recover, resume_interrupted_run, set_aside_cluster_data};
 use crate::open::OpenError;
@@ -43,7 +43,8 @@ async fn create_volume(dir: &Path) {
     let mut store = open(dir);
     store.identity.set_cluster_id(&cluster_id()).expect("a write");
     append_up_to(&mut store, 9).await;
-    write(&store, 5, vec![Change::PutCluster(cluster_record())]);
+    let root = Change::PutNamespace(Box::new(namespace("/")));
+    write(&store, 5, vec![Change::PutCluster(cluster_record()), root]);
 }
 
 async fn run(dir: &Path) -> Result<Option<RebuildSummary>, RebuildError> {
