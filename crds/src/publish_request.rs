@@ -358,7 +358,7 @@ pub struct PublishRequestStatus {
     #[schemars(length(max = 16_384))]
     pub diff: Option<String>,
     /// The keys whose old or new value is inherited, such as `timeout: 30 (from /environments) → 3`. Secrets are masked.
-    /// After 50 keys, a last line counts the rest.
+    /// Also the keys for which pods may have a temporary or canary value. After 50 keys, a last line counts the rest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 51), inner(length(max = 2048)))]
     pub effective: Vec<String>,

@@ -47,9 +47,9 @@ macro_rules! with_terms {
             pub undo_window: Option<String>,
 
             #[cfg_attr($request,
-                doc = "Undo the change automatically if its rollout or watch fails within the undo window. Default: `workflow.autoUndo`.")]
+                doc = "Undo the change automatically if its rollout or watch fails. Default: `workflow.autoUndo`.")]
             #[cfg_attr($set,
-                doc = "Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.",
+                doc = "Undo an edit automatically if its rollout or watch fails. Changing it replaces an open request.",
                 doc = "Default: `workflow.autoUndo`.")]
             #[cfg_attr($edit, doc = "`spec.autoUndo` at the time of the edit.")]
             #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -57,8 +57,8 @@ pub struct Workflow {
     /// is true in a new cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
-    /// Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
-    /// within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
+    /// Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails,
+    /// until `maxUndoWindow` has passed. A request opts out with `undoWindow: 0s`. Turning it off needs
     /// approval. Default: inherited, else false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auto_undo: Option<bool>,

@@ -848,8 +848,8 @@ spec:
                     type: array
                   autoUndo:
                     description: |-
-                      Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
-                      within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
+                      Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails,
+                      until `maxUndoWindow` has passed. A request opts out with `undoWindow: 0s`. Turning it off needs
                       approval. Default: inherited, else false.
                     nullable: true
                     type: boolean

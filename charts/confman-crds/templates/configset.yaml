@@ -50,7 +50,7 @@ spec:
             properties:
               autoUndo:
                 description: |-
-                  Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.
+                  Undo an edit automatically if its rollout or watch fails. Changing it replaces an open request.
                   Default: `workflow.autoUndo`.
                 type: boolean
               availableFor:

@@ -65,7 +65,7 @@ spec:
                 nullable: true
                 type: string
               autoUndo:
-                description: 'Undo the change automatically if its rollout or watch fails within the undo window. Default: `workflow.autoUndo`.'
+                description: 'Undo the change automatically if its rollout or watch fails. Default: `workflow.autoUndo`.'
                 type: boolean
               availableFor:
                 description: |-
@@ -510,7 +510,7 @@ spec:
               effective:
                 description: |-
                   The keys whose old or new value is inherited, such as `timeout: 30 (from /environments) → 3`. Secrets are masked.
-                  After 50 keys, a last line counts the rest.
+                  Also the keys for which pods may have a temporary or canary value. After 50 keys, a last line counts the rest.
                 items:
                   maxLength: 2048
                   type: string
