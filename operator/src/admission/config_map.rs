@@ -1,22 +1,32 @@
-//! Admission for an adopted `ConfigMap`: keeps its marks and, unless it accepts deploys, its published values.
+//! Admission for an adopted `ConfigMap`: keeps its marks, and merges or ignores its new content.
+//!
+//! This module reads and asks; [`plan`] and [`deploy`] decide. It publishes nothing, since anyone can call the webhook.
+//! The operator acts on what Kubernetes has stored.
+
+pub(crate) mod canary;
+pub(crate) mod deploy;
+pub(crate) mod plan;
 
 use std::time::Duration;
 
 use confman_crds::ConfigNamespace;
-use confman_translate::adoption;
-use confman_translate::adoption::deploys::{Deploys, Update};
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::ResourceExt as _;
+use kube::api::PostParams;
+use kube::{Api, ResourceExt as _};
 use serde_json::json;
+use tokio::time::timeout;
 
-use super::deploy::Review;
+use self::canary::Surroundings;
+use self::deploy::{Admitted, Attempt, NewDeploy};
+use self::plan::{Owner, Planned};
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
-use crate::deploy::is_accepted;
-use crate::names::ClusterNames;
+use super::{deploy_copies, nodes, refusals};
+use crate::deploy::write_copy;
 
-/// The API server waits for ten seconds, and then lets the update pass unchanged.
-const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+/// For each round of calls to the API server. After ten seconds in all, it would let the update pass unchanged.
+const STEP_TIMEOUT: Duration = Duration::from_secs(2);
 /// The parts of a `ConfigMap` that admission may change.
 const MUTABLE_PATHS: [&str; 6] = [
     "/data",
@@ -30,120 +40,102 @@ const MUTABLE_PATHS: [&str; 6] = [
 /// Handles an update by anyone but the operator, whose writes the webhook does not match.
 pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -> Result<Mutation, Denial> {
     let attempted: ConfigMap = parse(require_object(request.object)?)?;
-    let stored: ConfigMap = parse(require_object(request.old_object)?)?;
-    let Some(owner) = adoption::consents_to(&stored.metadata).filter(|_| adoption::is_adopted(&stored.metadata)) else {
+    let mut stored: ConfigMap = parse(require_object(request.old_object)?)?;
+    // The plan checks this name against the projections, which makes it safe in a path.
+    stored.metadata.name = Some(request.name.clone());
+    let Some(owner_name) = plan::adopter(&stored) else {
         return Ok(Mutation::default());
     };
-    let name = &request.name;
-    let mut admitted = attempted.clone();
-    adoption::restore(&mut admitted, &stored);
-    let has_other_content = adoption::entries(&attempted) != adoption::entries(&stored);
     let lookup = admission
         .lookup
-        .get_object::<ConfigNamespace>(&request.namespace, owner);
-    let found = tokio::time::timeout(LOOKUP_TIMEOUT, lookup)
-        .await
-        .ok()
-        .and_then(Result::ok);
-    let standing = match &found {
-        None => Standing::Projected,
-        Some(None) => Standing::Abandoned,
-        Some(Some(owner)) => standing_with(owner, name),
+        .get_object::<ConfigNamespace>(&request.namespace, owner_name);
+    let found = timeout(STEP_TIMEOUT, lookup).await;
+    let owner = match &found {
+        Ok(Ok(Some(owner))) => Owner::Found(owner),
+        Ok(Ok(None)) => Owner::Deleted,
+        Ok(Err(_)) | Err(_) => Owner::Unknown,
     };
-    let accepts_deploys = match &found {
-        None => Deploys::read(&stored).is_accepted,
-        Some(owner) => owner
-            .iter()
-            .flat_map(|owner| &owner.status)
-            .any(|status| is_accepted(&status.projections, name)),
+    let attempt = Attempt {
+        stored: &stored,
+        attempted: &attempted,
+        manager: request.field_manager().unwrap_or_default(),
+        user: &request.user_info.username,
     };
-    let warning = if matches!(standing, Standing::Abandoned) {
-        admitted.clone_from(&attempted);
-        adoption::release_keeping_consent(&mut admitted.metadata);
-        has_other_content.then(|| {
-            format!(
-                "ConfigNamespace {owner} no longer projects ConfigMap {name}, so this replaces the published values"
-            )
-        })
-    } else if accepts_deploys {
-        let Some(owner) = found.flatten() else {
-            // The operator merges it, as when admission is down.
-            return Ok(Mutation::default());
-        };
-        let review = Review {
-            admission,
-            request,
-            owner: &owner,
-            stored: &stored,
-            attempted: &attempted,
-            is_detached: adoption::is_paused(&attempted.metadata) || matches!(standing, Standing::Held(_)),
-        };
-        Box::pin(review.admit(&mut admitted)).await?
-    } else {
-        let manager = request.options["fieldManager"].as_str().unwrap_or_default();
-        let update = Deploys::read(&stored).interpret(&stored.metadata, &attempted, manager);
-        let warning = update.map(|update| ignore(&mut admitted, &attempted, &update, &standing));
-        warning.filter(|_| has_other_content)
+    let planned = plan::plan(attempt, owner);
+    let is_deploy = matches!(planned, Planned::RepeatedDeploy(_) | Planned::NewDeploy(_));
+    let Admitted { map, warning } = match planned {
+        Planned::Decided(admitted) | Planned::RepeatedDeploy(admitted) => *admitted,
+        Planned::NewDeploy(deploy) => Box::pin(admit_deploy(admission, request, &stored, deploy)).await?,
     };
-    adoption::disown_content(&mut admitted.metadata);
-    let patch = patch_between(&attempted, &admitted);
+    if is_deploy {
+        refusals::forget(&admission.lookup, request).await;
+    }
+    let patch = patch_between(&attempted, &map);
     Ok(Mutation { patch, warning })
 }
 
-/// Keeps the new content of `attempted` for review, unless the `ConfigMap` is paused. Returns the warning.
-fn ignore(admitted: &mut ConfigMap, attempted: &ConfigMap, update: &Update, standing: &Standing) -> String {
-    let name = admitted.name_any();
-    adoption::record_ignored_changes(admitted, attempted);
-    // A deploy of the unchanged manifest must not wipe out what was edited by hand.
-    let is_edit = update.is_by_hand() || !adoption::ignored_changes(&admitted.metadata).is_empty();
-    if adoption::is_paused(&attempted.metadata) && is_edit {
-        admitted.data.clone_from(&attempted.data);
-        admitted.binary_data.clone_from(&attempted.binary_data);
-        format!("ConfigMap {name} is paused, so this takes effect without a review or a canary")
-    } else if let Standing::Held(cluster) = standing {
-        format!(
-            "ConfigMap {name} is held, because Confman has lost its values. Your manifest is ignored, but keep it. A root admin must run: {}",
-            cluster.recover_command()
-        )
-    } else {
-        describe_ignored_update(admitted)
+async fn admit_deploy(
+    admission: &Admission,
+    request: &AdmissionRequest<'_>,
+    stored: &ConfigMap,
+    deploy: Box<NewDeploy<'_>>,
+) -> Result<Admitted, Denial> {
+    let client = &admission.lookup.client;
+    let api = Api::<ConfigMap>::namespaced(client.clone(), &request.namespace);
+    let (surroundings, is_genuine) = tokio::join!(observe(admission, request, &deploy), is_genuine(&api, stored));
+    let owner = deploy.owner;
+    let mut merged = deploy.merge(surroundings, Timestamp::now());
+    if is_genuine
+        && let Some(question) = merged.question_for_nodes()
+        && let Some(verdict) = Box::pin(nodes::check_deploy(admission, owner, &question)).await
+        && let Err(cause) = merged.follow_verdict(verdict)
+    {
+        refusals::remember(&admission.lookup, request, &cause).await;
+        let name = &request.name;
+        return Err(Denial::forbidden(format!(
+            "Confman refuses the new content of ConfigMap {name}: {cause}"
+        )));
     }
-}
-
-/// What a `ConfigMap` is to the `ConfigNamespace` that has adopted it.
-#[derive(Debug)]
-enum Standing {
-    /// Also assumed if the lookup fails.
-    Projected,
-    /// This cluster lacks its content.
-    Held(ClusterNames),
-    /// It is projected no longer. Nothing but admission hands it back once its owner is deleted.
-    Abandoned,
-}
-
-fn standing_with(owner: &ConfigNamespace, name: &str) -> Standing {
-    let accepted = owner.status.iter().flat_map(|status| &status.projections);
-    let mut projections = owner.spec.projections.iter().chain(accepted);
-    let mut held = owner.status.iter().flat_map(|status| &status.held_config_maps);
-    if !projections.any(|projection| projection.config_map_name == name) {
-        Standing::Abandoned
-    } else if held.any(|map| map.name == name) {
-        Standing::Held(ClusterNames::referred_to_by(owner))
-    } else {
-        Standing::Projected
+    if let Some((shared, copy)) = merged.needed_copy()
+        && let Some(denial) = Box::pin(find_denial_of_copy(&api, shared, &copy)).await
+    {
+        merged.give_up_canary(format!("a copy of it cannot be created: {denial}"));
     }
+    if is_genuine && !request.dry_run {
+        let (namespace, name) = (request.namespace.clone(), request.name.clone());
+        tokio::spawn(deploy_copies::refresh_soon(client.clone(), namespace, name));
+    }
+    Ok(merged.admit())
 }
 
-fn describe_ignored_update(map: &ConfigMap) -> String {
-    let name = map.name_any();
-    let advice = if adoption::ignored_changes(&map.metadata).is_empty() {
-        "The content in your manifest is ignored, and you can remove the ConfigMap from there".to_owned()
-    } else {
-        let owner = adoption::consents_to(&map.metadata).unwrap_or_default();
-        let command = adoption::import_command(&map.namespace().unwrap_or_default(), owner, &name);
-        format!("Your change is ignored until you submit it for review: {command}")
+/// Whether the caller knows the stored `ConfigMap`. One who calls the webhook directly must otherwise learn nothing of its rules.
+async fn is_genuine(api: &Api<ConfigMap>, stored: &ConfigMap) -> bool {
+    let found = timeout(STEP_TIMEOUT, api.get_metadata(&stored.name_any())).await;
+    matches!(found, Ok(Ok(map)) if map.uid() == stored.uid())
+}
+
+/// Reads what decides on a canary, or returns why there can be none.
+async fn observe(
+    admission: &Admission,
+    request: &AdmissionRequest<'_>,
+    deploy: &NewDeploy<'_>,
+) -> Result<Surroundings, String> {
+    deploy.check_follows_nodes()?;
+    timeout(STEP_TIMEOUT, Box::pin(Surroundings::read(&admission.lookup, request)))
+        .await
+        .unwrap_or_else(|_| Err("its workloads could not be listed in time".to_owned()))
+}
+
+/// Creates the copy `name` of `shared` in a dry run, and returns the message with which a quota or policy denies that.
+async fn find_denial_of_copy(api: &Api<ConfigMap>, shared: &ConfigMap, name: &str) -> Option<String> {
+    let dry_run = PostParams {
+        dry_run: true,
+        ..PostParams::default()
     };
-    format!("ConfigMap {name} keeps the published values of Confman. {advice}")
+    match timeout(STEP_TIMEOUT, write_copy(api, shared, name, None, &dry_run)).await {
+        Ok(Err(kube::Error::Api(status))) if status.code != 409 => Some(status.message),
+        Ok(_) | Err(_) => None,
+    }
 }
 
 fn patch_between(attempted: &ConfigMap, admitted: &ConfigMap) -> Vec<PatchOp> {
@@ -157,20 +149,4 @@ fn patch_between(attempted: &ConfigMap, admitted: &ConfigMap) -> Vec<PatchOp> {
         None => PatchOp::remove(path.to_owned()),
     });
     operations.collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_listed_config_map_is_held() {
-        let projections = ["web", "jobs"].map(|name| json!({"configMapName": name, "format": "keys"}));
-        let owner = json!({"metadata": {"name": "shop"}, "status": {"heldConfigMaps": [{"name": "web"}]},
-            "spec": {"clusterRef": {"name": "demo"}, "path": "/shop", "projections": projections}});
-        let owner = serde_json::from_value(owner).expect("a namespace");
-        assert!(matches!(standing_with(&owner, "web"), Standing::Held(_)));
-        assert!(matches!(standing_with(&owner, "jobs"), Standing::Projected));
-        assert!(matches!(standing_with(&owner, "other"), Standing::Abandoned));
-    }
 }

@@ -11,7 +11,7 @@ use kube::api::DynamicObject;
 use serde_json::json;
 
 use super::claims;
-use super::deploy::pods::provide_copy;
+use super::deploy_copies::provide_copy;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
 use crate::canary::{copy_name, owns};
@@ -49,7 +49,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     }
     for progress in &found.rollouts {
         for workload in &progress.workloads {
-            let Some((offer, values)) = find_offer(workload, &pod) else {
+            let Some((offer, values)) = find_offer(workload, &pod, Timestamp::now()) else {
                 continue;
             };
             let mut patch = redirect(&pod, &references, offer, values);
@@ -75,14 +75,18 @@ fn point_at(reference: &Reference, config_map: &str) -> PatchOp {
 }
 
 /// Returns the open offer of `workload` and the ID of its values, if `pod` may take it.
-fn find_offer<'a>(workload: &'a WorkloadStatus, pod: &DynamicObject) -> Option<(&'a CanaryOffer, &'a str)> {
+pub(crate) fn find_offer<'a>(
+    workload: &'a WorkloadStatus,
+    pod: &DynamicObject,
+    now: Timestamp,
+) -> Option<(&'a CanaryOffer, &'a str)> {
     let restart = workload.restart.as_ref()?;
     let offer = restart.offer.as_ref()?;
     let reference = WorkloadRef {
         kind: workload.kind,
         name: workload.name.clone(),
     };
-    let is_open = offer.expires_at.parse::<Timestamp>().ok()? > Timestamp::now();
+    let is_open = offer.expires_at.parse::<Timestamp>().ok()? > now;
     let is_named = offer.pod_names.is_empty() || offer.pod_names.contains(&pod.name_any());
     (is_open && is_named && owns(&reference, &pod.metadata)).then_some((offer, restart.canary_values.as_deref()?))
 }

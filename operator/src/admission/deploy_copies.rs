@@ -18,7 +18,7 @@ use crate::names::is_valid_object_name;
 const STORAGE_DELAY: Duration = Duration::from_secs(3);
 
 /// If `pod` must get the pending deploy of `config_map`, writes the copy that has it, and returns its name.
-pub(in crate::admission) async fn provide_copy(
+pub(super) async fn provide_copy(
     client: &Client,
     namespace: &str,
     config_map: &str,
@@ -44,7 +44,7 @@ pub(in crate::admission) async fn provide_copy(
 }
 
 /// Brings the copies that pods use up to date with what Kubernetes is about to store, in case the operator is down.
-pub(super) async fn refresh_copies_soon(client: Client, namespace: String, config_map: String) {
+pub(super) async fn refresh_soon(client: Client, namespace: String, config_map: String) {
     tokio::time::sleep(STORAGE_DELAY).await;
     if let Err(error) = Box::pin(refresh_copies(&client, &namespace, &config_map)).await {
         tracing::warn!(%error, namespace, config_map, "cannot update the copies of a ConfigMap");

@@ -15,10 +15,10 @@ use crate::error::is_forbidden;
 use crate::runtime::lease;
 use crate::template_digest;
 
-pub(super) struct Surroundings {
+pub(crate) struct Surroundings {
     pub users: Vec<User>,
-    is_operator_running: bool,
-    has_canary_label: bool,
+    pub is_operator_running: bool,
+    pub has_canary_label: bool,
 }
 
 impl Surroundings {
