@@ -4,8 +4,8 @@
 //! the pods need of it works without the nodes. Its status is in each `ConfigMap`, and is stored before the nodes are asked.
 
 mod execute;
-mod observe;
-mod plan;
+pub(super) mod observe;
+pub(super) mod plan;
 #[cfg(test)]
 mod tests;
 

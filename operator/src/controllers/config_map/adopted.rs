@@ -100,7 +100,7 @@ pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Pr
 
 /// Gives up the fields that a write has taken from the managers `before` it, and returns whether there were any. A server-side
 /// apply removes only the keys that its manager still has.
-pub(super) fn return_fields(written: &mut ObjectMeta, before: &[ManagedFieldsEntry]) -> bool {
+pub(in crate::controllers) fn return_fields(written: &mut ObjectMeta, before: &[ManagedFieldsEntry]) -> bool {
     let is_apply = |entry: &ManagedFieldsEntry| entry.operation.as_deref() == Some("Apply");
     let appliers: Vec<_> = before.iter().filter(|entry| is_apply(entry)).cloned().collect();
     let entries = written.managed_fields.get_or_insert_default();

@@ -17,7 +17,7 @@ const METADATA_ANNOTATION: &str = "confman.io/original-metadata";
 
 /// Whatever exists under the name of a backup.
 #[derive(Default)]
-pub(in crate::controllers) struct Backup(Option<ConfigMap>);
+pub(crate) struct Backup(pub(crate) Option<ConfigMap>);
 
 impl Backup {
     pub(in crate::controllers) async fn read(

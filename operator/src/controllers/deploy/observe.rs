@@ -18,7 +18,7 @@ use crate::deploy::is_overwritten;
 use crate::error::{Error, with_causes};
 
 #[derive(Default)]
-pub(super) struct Observed {
+pub(crate) struct Observed {
     pub maps: Vec<ObservedMap>,
     /// The adopted `ConfigMap`s that were deleted, from their backups.
     pub deleted: Vec<ConfigMap>,
@@ -29,7 +29,7 @@ pub(super) struct Observed {
     pub now: Timestamp,
 }
 
-pub(super) struct ObservedMap {
+pub(crate) struct ObservedMap {
     pub map: ConfigMap,
     pub deploys: Deploys,
     pub backup: Backup,
@@ -40,14 +40,14 @@ pub(super) struct ObservedMap {
 
 impl ObservedMap {
     /// Whether it has content that is not to be taken for a deploy, or cannot be merged yet.
-    pub(super) fn is_left_alone(&self) -> bool {
+    pub(crate) fn is_left_alone(&self) -> bool {
         let can_merge = self.store.is_some() || self.backup.original(&self.map.name_any()).is_some();
         is_overwritten(&self.map) && !(self.accepts_deploys && can_merge)
     }
 }
 
 /// What the nodes know of one `ConfigMap`.
-pub(super) struct Store {
+pub(crate) struct Store {
     /// The progress of the staged deploy.
     pub progress: DeployProgress,
     /// Its permanent files as all pods get them, and then without the changes that are baking.

@@ -24,7 +24,7 @@ const FAST_POLL_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 const FAST_POLL_INTERVAL: Duration = Duration::from_secs(2);
 const SLOW_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
-pub(super) struct Planned {
+pub(crate) struct Planned {
     pub deploys: Deploys,
     /// Since when starting pods may have got other content than they should have.
     pub wrong_since: Option<Timestamp>,
@@ -33,7 +33,7 @@ pub(super) struct Planned {
     pub request: Option<NodeRequest>,
 }
 
-pub(super) enum NodeRequest {
+pub(crate) enum NodeRequest {
     /// Take the staged deploy back.
     Withdraw(String),
     Record(Record),
@@ -43,7 +43,7 @@ pub(super) enum NodeRequest {
 
 impl Planned {
     /// Workloads are polled. Changes of `ConfigMap`s and of the nodes' state trigger a reconcile.
-    pub(super) fn requeue(&self, now: Timestamp) -> Option<Duration> {
+    pub(crate) fn requeue(&self, now: Timestamp) -> Option<Duration> {
         let is_recent = self
             .deploys
             .pending
@@ -63,7 +63,7 @@ impl Planned {
     }
 }
 
-pub(super) fn plan(observed: &Observed) -> Vec<Planned> {
+pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
     let mut plans: Vec<_> = observed.maps.iter().map(|map| follow(observed, map)).collect();
     let all: Vec<_> = plans.iter().map(|planned| planned.deploys.clone()).collect();
     for (found, planned) in observed.maps.iter().zip(&mut plans) {

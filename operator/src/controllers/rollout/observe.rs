@@ -1,8 +1,8 @@
 //! The observe step: reads publications, `ConfigMap`s, workloads, pods and metrics for the planners.
 
 mod diagnostics;
-mod pod;
-mod workload;
+pub(super) mod pod;
+pub(super) mod workload;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};

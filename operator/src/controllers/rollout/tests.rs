@@ -14,6 +14,7 @@ mod ordering;
 mod properties;
 mod recovery;
 mod simulation;
+mod twins;
 mod verdicts;
 mod watch;
 mod workloads;

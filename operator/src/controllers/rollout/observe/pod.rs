@@ -40,7 +40,7 @@ const MAX_REPORT_DELAY: SignedDuration = SignedDuration::from_secs(30);
 const MAX_DETAIL_BYTES: usize = 400;
 
 /// Converts `pod`. Returns `None` if it terminated for an external reason, or if `workload` does not own it.
-pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
+pub(crate) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
     let mut status = with_sidecars_as_containers(pod);
     let resized_at = remove_resize_exits(pod, &mut status);
     let deleted = deleted_at(pod);

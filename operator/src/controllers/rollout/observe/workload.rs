@@ -26,7 +26,7 @@ const PARTITIONED_MESSAGE: &str =
 /// Allowance for the kubelet's first backoff and a container's start.
 const CONTAINER_RESTART_SECONDS: u32 = 10;
 
-pub(super) fn from_deployment(object: Deployment) -> Workload {
+pub(crate) fn from_deployment(object: Deployment) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
     let mut conditions = status.conditions.iter().flatten();
     let replica_failure = conditions.find(|found| found.type_ == "ReplicaFailure" && found.status == "True");

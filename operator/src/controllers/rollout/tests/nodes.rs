@@ -1,5 +1,7 @@
 //! The nodes: their real state machine, and a small copy of how they serve it to pods and to the operator.
 
+mod files;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -349,7 +351,10 @@ impl Nodes {
     }
 
     fn automatic_undo(&self, change: &HeldChange) -> Option<AutomaticUndo> {
-        let request = self.core.request(change.request_id.as_ref()?.as_str())?;
+        let Some(id) = &change.request_id else {
+            return Self::undo_of_deploy(change);
+        };
+        let request = self.core.request(id.as_str())?;
         let is_undoable = request.terms.auto_undo && request.undone.is_none() && request.activates().is_none();
         let undo = AutomaticUndo {
             index: change.index,
