@@ -37,5 +37,5 @@ pub(crate) fn owns(workload: &WorkloadRef, pod: &ObjectMeta) -> bool {
         WorkloadKind::DaemonSet => ("DaemonSet", Some(workload.name.clone())),
     };
     let mut owners = pod.owner_references.iter().flatten();
-    owners.any(|owner| owner.kind == kind && Some(&owner.name) == name.as_ref())
+    owners.any(|owner| owner.controller == Some(true) && owner.kind == kind && Some(&owner.name) == name.as_ref())
 }

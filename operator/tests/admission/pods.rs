@@ -29,7 +29,7 @@ async fn offer(world: &World, pods: usize, lifetime_minutes: i64) {
 
 /// Creates a pod of the `DaemonSet` `owner`, and returns the `ConfigMap`s that it refers to.
 async fn create_pod(pods: &Api<Pod>, owner: &str) -> String {
-    let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": owner, "uid": "u"});
+    let owner = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "name": owner, "uid": "u", "controller": true});
     let variables = ["web", "other"].map(|name| json!({"configMapRef": {"name": name}}));
     let spec = json!({"serviceAccountName": "web", "automountServiceAccountToken": false,
         "containers": [{"name": "a", "image": "a", "envFrom": variables}], "volumes": [{"name": "v", "configMap": {"name": "web"}}]});

@@ -412,7 +412,8 @@ mod tests {
 
     fn manifest(status: &Value) -> Value {
         json!({"metadata": {"name": "p", "creationTimestamp": ago(9000), "labels": {"pod-template-hash": "abc"},
-            "ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "shop-abc", "uid": "u"}]},
+            "ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "shop-abc", "uid": "u",
+                "controller": true}]},
             "status": status})
     }
 
