@@ -28,9 +28,9 @@ fn is_updating(workload: &Value) -> bool {
     let observed = &status["observedGeneration"];
     // Argo Rollouts reports it as text.
     let observed = observed.as_i64().or_else(|| observed.as_str()?.parse().ok());
-    observed.is_some_and(|observed| Some(observed) < workload["metadata"]["generation"].as_i64())
-        || count("updatedReplicas") < count("replicas")
-        || count("updatedNumberScheduled") < count("currentNumberScheduled")
+    let total = count("replicas").max(count("currentNumberScheduled"));
+    let updated = count("updatedReplicas").max(count("updatedNumberScheduled"));
+    total > 0 && (observed < workload["metadata"]["generation"].as_i64() || updated < total)
 }
 
 /// Returns the pod template of a workload, or a pod itself.
@@ -92,7 +92,7 @@ mod tests {
         for status in [
             json!({"replicas": 3, "updatedReplicas": 1}),
             json!({"currentNumberScheduled": 3}),
-            json!({"observedGeneration": "1"}),
+            json!({"observedGeneration": "1", "replicas": 1, "updatedReplicas": 1}),
         ] {
             stored["status"] = status;
             assert!(!is_split_by_workload(&stored, &workload(81), "web"), "{stored}");

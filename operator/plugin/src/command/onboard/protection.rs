@@ -66,6 +66,9 @@ fn unsettled_pods(workload: &Workload) -> Option<String> {
         ["replicas", "updatedReplicas", "readyReplicas"]
     };
     let [all, updated, ready] = fields.map(|field| workload.object.data["status"][field].as_i64().unwrap_or_default());
-    (can_restart(workload) && (ready == 0 || updated < all))
+    let observed = &workload.object.data["status"]["observedGeneration"];
+    let is_observed =
+        observed.as_i64().or_else(|| observed.as_str()?.parse().ok()) >= workload.object.metadata.generation;
+    (can_restart(workload) && (ready == 0 || !is_observed || updated < all))
         .then(|| format!("a deploy gets no canary until {workload} has a ready pod and no old ones"))
 }
