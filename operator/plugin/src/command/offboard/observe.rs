@@ -29,7 +29,7 @@ use crate::governance::Governed as _;
 use crate::objects::workloads;
 use crate::output::suggestion::shell_quote;
 
-const MIN_HASH_CHARS: usize = 6;
+const HASH_CHARS: usize = 12;
 
 /// The facts that stay the same during a run, also once the `ConfigNamespace` is gone.
 pub(super) struct Team {
@@ -139,7 +139,7 @@ impl State {
     pub(super) fn add_config_map(&mut self, map: ConfigMap) {
         let name = map.name_any();
         let hash = name.rsplit_once("-canary-").map_or("", |(_, hash)| hash);
-        let has_hash = hash.len() >= MIN_HASH_CHARS && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let has_hash = hash.len() == HASH_CHARS && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
         let mut projections = self.config_namespace.iter().flat_map(|object| &object.spec.projections);
         let is_projection = projections.any(|projection| projection.config_map_name == name);
         let is_of_team = is_projection || adoption::is_adopted(&map.metadata);

@@ -91,16 +91,16 @@ fn refusal_lists_all_obstacles() {
 #[test]
 fn only_unused_canary_copies_are_deleted() {
     let (team, mut state) = shop();
-    for name in ["shop-canary-live", "env-canary-0123abcd", "env-canary-4567abcd"] {
+    for name in ["shop-canary-live", "env-canary-0123456789ab", "env-canary-456789abcdef"] {
         state.add_config_map(parse(json!({"metadata": {"name": name}})));
     }
-    state.used_config_maps.insert("env-canary-4567abcd".to_owned());
+    state.used_config_maps.insert("env-canary-456789abcdef".to_owned());
     let deleted: Vec<_> = plan::cleanup(&team, &state)
         .deletions
         .iter()
         .map(Deletion::target)
         .collect();
-    assert_eq!(deleted, ["configmap/env-canary-0123abcd"]);
+    assert_eq!(deleted, ["configmap/env-canary-0123456789ab"]);
     assert_eq!(state.config_maps.len(), 1);
 }
 
