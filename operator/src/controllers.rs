@@ -1,9 +1,8 @@
 //! The controllers: one each for `ConfmanCluster`, `ConfigNamespace`, `PublishRequest` and `ConfigSet`, and one for
-//! rollouts. Each reconcile observes, plans without I/O, executes the plan and writes the status. `config_map`,
+//! rollouts. Each reconcile observes, plans without I/O, executes the plan and writes the status.
 //! `delivery` and `governance` hold logic that several controllers share.
 
 pub mod cluster;
-mod config_map;
 pub mod config_set;
 mod delivery;
 mod deploy;
@@ -12,4 +11,4 @@ pub mod namespace;
 pub mod request;
 pub(crate) mod rollout;
 
-pub(crate) use self::config_map::sync::refresh_projections;
+pub(crate) use crate::config_map::sync::refresh_projections;

@@ -7,18 +7,17 @@
 //!
 //! - `admission`: the webhook, and the endpoint that signs stamps.
 //! - `controllers`: the reconcilers, each of which observes, plans without I/O, executes and writes the status.
+//! - `config_map`: plans and writes the teams' `ConfigMap`s, for both.
 //! - `tasks`: background work, such as watching the clusters' change streams.
 //! - `runtime` and `node_client`: the shared context, caches and clients.
 
 pub mod admission;
-mod canary;
 pub mod certificates;
 pub mod cli;
 #[doc(hidden)]
 mod compat;
+mod config_map;
 pub mod controllers;
-mod copy_labels;
-mod deploy;
 pub mod error;
 pub mod names;
 pub mod node_client;
@@ -31,7 +30,6 @@ pub mod signing_api;
 pub mod stamp_keys;
 pub mod tasks;
 pub mod telemetry;
-mod template_digest;
 pub mod uid_map;
 
 pub use self::compat::in_root::*;

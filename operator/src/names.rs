@@ -14,7 +14,7 @@ const SERVICE_ACCOUNTS_SUFFIX: &str = "-service-accounts";
 /// has a reserved suffix, and a dot, which no cluster's name has.
 pub(crate) const SHARED_CA_CONFIG_MAP: &str = "confman.io-server-ca";
 
-pub const FIELD_MANAGER: &str = "confman-operator";
+pub const FIELD_MANAGER: &str = confman_translate::config_map::standing::FIELD_MANAGER;
 
 /// Whether `name` could be that of a cluster's own `ConfigMap`, whether or not that cluster exists.
 pub fn is_reserved_config_map_name(name: &str) -> bool {
@@ -171,14 +171,6 @@ impl ClusterNames {
 pub(crate) fn cluster_version(cluster: &ConfmanCluster) -> u16 {
     let version = cluster.status.as_ref().and_then(|status| status.cluster_version);
     version.and_then(|version| u16::try_from(version).ok()).unwrap_or(1)
-}
-
-pub(crate) const SHORT_DIGEST_LEN: usize = 12;
-
-/// Returns the first hex digits of `digest`, without the `sha256:` prefix.
-pub(crate) fn short_digest(digest: &str) -> String {
-    let hex = digest.trim_start_matches("sha256:");
-    hex.chars().take(SHORT_DIGEST_LEN).collect()
 }
 
 /// Returns true if `name` has the length and characters of a Kubernetes object name, so that it cannot escape its

@@ -3,27 +3,32 @@
 //! This module reads and asks; [`plan`] and [`deploy`] decide. It publishes nothing, since anyone can call the webhook.
 //! The operator acts on what Kubernetes has stored.
 
-pub(crate) mod canary;
 pub(crate) mod deploy;
 pub(crate) mod plan;
 
 use std::time::Duration;
 
-use confman_crds::ConfigNamespace;
+use confman_crds::{CANARY_LABEL, ConfigNamespace};
+use confman_translate::config_map::adopter;
+use confman_translate::config_map::canary::Surroundings;
+use confman_translate::users;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::PostParams;
+use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 use tokio::time::timeout;
 
-use self::canary::Surroundings;
 use self::deploy::{Admitted, Attempt, NewDeploy};
 use self::plan::{Owner, Planned};
+use super::lookup::ApiServerLookup;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
 use super::{deploy_copies, nodes, refusals};
-use crate::deploy::write_copy;
+use crate::config_map::plan::plan_deploy_copy;
+use crate::config_map::writer::Writer;
+use crate::error::is_forbidden;
+use crate::runtime::lease;
 
 /// For each round of calls to the API server. After ten seconds in all, it would let the update pass unchanged.
 const STEP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -43,7 +48,7 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
     let mut stored: ConfigMap = parse(require_object(request.old_object)?)?;
     // The plan checks this name against the projections, which makes it safe in a path.
     stored.metadata.name = Some(request.name.clone());
-    let Some(owner_name) = plan::adopter(&stored) else {
+    let Some(owner_name) = adopter(&stored.metadata) else {
         return Ok(Mutation::default());
     };
     let lookup = admission
@@ -97,7 +102,12 @@ async fn admit_deploy(
         )));
     }
     if let Some((shared, copy)) = merged.needed_copy()
-        && let Some(denial) = Box::pin(find_denial_of_copy(&api, shared, &copy)).await
+        && let Some(denial) = Box::pin(find_denial_of_copy(
+            Writer::new(client, &request.namespace),
+            shared,
+            &copy,
+        ))
+        .await
     {
         merged.give_up_canary(format!("a copy of it cannot be created: {denial}"));
     }
@@ -121,18 +131,46 @@ async fn observe(
     deploy: &NewDeploy<'_>,
 ) -> Result<Surroundings, String> {
     deploy.check_follows_nodes()?;
-    timeout(STEP_TIMEOUT, Box::pin(Surroundings::read(&admission.lookup, request)))
-        .await
-        .unwrap_or_else(|_| Err("its workloads could not be listed in time".to_owned()))
+    timeout(
+        STEP_TIMEOUT,
+        Box::pin(read_surroundings(&admission.lookup, &request.namespace)),
+    )
+    .await
+    .unwrap_or_else(|_| Err("its workloads could not be listed in time".to_owned()))
+}
+
+async fn read_surroundings(lookup: &ApiServerLookup, namespace: &str) -> Result<Surroundings, String> {
+    let client = &lookup.client;
+    let leases = Api::<Lease>::namespaced(client.clone(), &lookup.own_namespace);
+    let namespaces = Api::<Namespace>::all(client.clone());
+    let read = tokio::try_join!(
+        leases.get_opt(lease::NAME),
+        namespaces.get_metadata(namespace),
+        users::list(client, namespace),
+    );
+    match read {
+        Ok((lease, namespace, users)) => Ok(Surroundings {
+            users,
+            is_operator_running: lease.is_some_and(|lease| lease::is_held(&lease, Timestamp::now())),
+            has_canary_label: namespace
+                .labels()
+                .get(CANARY_LABEL)
+                .is_some_and(|value| value == "true"),
+        }),
+        Err(error) if is_forbidden(&error) => Err(format!(
+            "admission may not read it or its workloads, and so has checked no rule either. Allow it: kubectl -n \
+             {namespace} create rolebinding confman-deploys --clusterrole=confman-deploys \
+             --serviceaccount={}:confman-admission",
+            lookup.own_namespace
+        )),
+        Err(error) => Err(format!("its workloads could not be listed: {error}")),
+    }
 }
 
 /// Creates the copy `name` of `shared` in a dry run, and returns the message with which a quota or policy denies that.
-async fn find_denial_of_copy(api: &Api<ConfigMap>, shared: &ConfigMap, name: &str) -> Option<String> {
-    let dry_run = PostParams {
-        dry_run: true,
-        ..PostParams::default()
-    };
-    match timeout(STEP_TIMEOUT, write_copy(api, shared, name, None, &dry_run)).await {
+async fn find_denial_of_copy(writer: Writer, shared: &ConfigMap, name: &str) -> Option<String> {
+    let write = plan_deploy_copy(shared, name, None);
+    match timeout(STEP_TIMEOUT, writer.dry_run().write_copy(write, shared)).await {
         Ok(Err(kube::Error::Api(status))) if status.code != 409 => Some(status.message),
         Ok(_) | Err(_) => None,
     }

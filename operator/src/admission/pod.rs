@@ -4,7 +4,9 @@
 mod reads;
 
 use confman_crds::{CANARY_LABEL, CanaryOffer, WorkloadRef, WorkloadStatus};
+use confman_translate::config_map::copies::CopyKind;
 use confman_translate::pod_template::{self, Reference};
+use confman_translate::workload::owns;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
@@ -14,7 +16,6 @@ use super::claims;
 use super::deploy_copies::provide_copy;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
-use crate::canary::{copy_name, owns};
 use crate::names::is_valid_object_name;
 
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> Result<Mutation, Denial> {
@@ -98,7 +99,7 @@ fn redirect(pod: &DynamicObject, references: &[Reference], offer: &CanaryOffer, 
         .iter()
         .filter(|reference| offer.config_maps.contains(&reference.name))
     {
-        patch.push(point_at(reference, &copy_name(&reference.name, values)));
+        patch.push(point_at(reference, &CopyKind::Canary.name(&reference.name, values)));
     }
     if !patch.is_empty() {
         let mut annotations = pod.annotations().clone();

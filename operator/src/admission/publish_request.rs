@@ -5,6 +5,7 @@ use confman_api::principal::Principal;
 use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{RequesterStatement, ReviewStatement};
 use confman_crds::{PublishRequestSpec, PublishRequestStatus, RequestedBy, Review};
+use confman_translate::{self as translate, FieldError, check_depth};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::admission::Operation;
 use serde::Deserialize;
@@ -18,7 +19,6 @@ use super::review::{
 };
 use super::state::Admission;
 use crate::request_state;
-use confman_translate::{self as translate, FieldError, check_depth};
 
 impl From<FieldError> for Denial {
     fn from(error: FieldError) -> Self {

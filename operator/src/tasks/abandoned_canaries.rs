@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
+use confman_translate::config_map::copies::CopyKind;
 use confman_translate::pod_template;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use kube::api::{ListParams, PostParams};
@@ -14,9 +15,9 @@ use kube::runtime::reflector::ObjectRef;
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
-use crate::canary::{copied_values, original_name};
+use crate::config_map::plan::ConfigMapWrite;
+use crate::config_map::writer::Writer;
 use crate::error::{is_forbidden, with_causes};
-use crate::names::FIELD_MANAGER;
 use crate::rollout_phase::ledger_progress;
 use crate::runtime::context::Context;
 
@@ -89,11 +90,7 @@ async fn end_canaries(namespace: &str, untested: &mut BTreeSet<String>, context:
             if is_indispensable(&name, &list_unfinished(&pod_api).await?) {
                 continue;
             }
-            let params = PostParams {
-                field_manager: Some(FIELD_MANAGER.to_owned()),
-                ..PostParams::default()
-            };
-            maps.replace(&name, &params, &reset).await?;
+            Box::pin(Writer::new(&context.client, namespace).write(ConfigMapWrite::store(reset))).await?;
         }
     }
     if untested.is_empty() {
@@ -113,13 +110,13 @@ async fn find_abandoned_copies(namespace: &str, context: &Context) -> kube::Resu
     let mut copies = BTreeMap::new();
     for map in &projected {
         let name = map.name_any();
-        if let Some(original) = original_name(&name)
+        if let Some((CopyKind::Canary, original)) = CopyKind::parse(&name)
             && let Some(owner) = map.annotations().get(PROJECTION_OWNER_ANNOTATION)
             && owners.get_metadata_opt(owner).await?.is_none()
         {
             // A long name is shortened in that of its copy, and an adopted `ConfigMap` may have lost its label by now.
             let mut names = projected.iter().filter_map(|other| other.metadata.name.as_deref());
-            let listed = names.find(|other| original_name(other).is_none() && copied_values(other, &name).is_some());
+            let listed = names.find(|other| CopyKind::of(other).is_none() && CopyKind::Canary.is_copy(other, &name));
             copies.insert(name.clone(), listed.unwrap_or(original).to_owned());
         }
     }
@@ -267,11 +264,5 @@ mod tests {
         assert_eq!(reset_copy(map("blue"), map("blue")), None);
         let reset = reset_copy(map("red"), map("blue")).expect("it differs");
         assert_eq!(reset.data, map("blue").data);
-    }
-
-    #[test]
-    fn config_map_of_a_stage_is_no_copy() {
-        assert_eq!(original_name(COPY), Some("web"));
-        assert_eq!(original_name("web-canary-eu"), None);
     }
 }

@@ -4,17 +4,12 @@
 //! submits what was ignored. All that they need to know is kept in the metadata of the `ConfigMap`.
 
 #[doc(hidden)]
-pub mod deploys;
-mod edits;
-#[doc(hidden)]
 pub mod moving;
-mod report;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
 
-use confman_api::digest::Digest;
 use confman_crds::{
     ADOPT_ANNOTATION, PAUSED_ANNOTATION, PROJECTION_CLUSTER_ANNOTATION, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL,
     PROJECTION_OWNER_ANNOTATION, PROJECTION_PATH_ANNOTATION, PROJECTION_REVISION_ANNOTATION,
@@ -23,11 +18,17 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
 
-use self::deploys::baseline;
-pub use self::edits::{
+use crate::config_map::copies::CopyKind;
+pub use crate::config_map::deploys::edits::{
     IGNORED_ANNOTATION, IgnoredChange, forget_published_changes, ignored_changes, last_deployed, record_ignored_changes,
 };
-pub use self::report::{DeployPreview, deploy_status, list_keys, preview_deploy};
+pub use crate::config_map::deploys::report::{DeployPreview, deploy_status, list_keys, preview_deploy};
+use crate::config_map::deploys::{self, baseline};
+use crate::config_map::{BASELINE_ANNOTATION, annotation};
+pub use crate::config_map::{
+    LAST_APPLIED_ANNOTATION, NEXT_OWNER_ANNOTATION, consents_to, content_digest, entries, import_command, is_adopted,
+    is_paused,
+};
 
 /// Selects the `ConfigMap`s whose updates admission sees.
 const ADOPTED_LABEL: &str = "confman.io/adopted";
@@ -35,12 +36,6 @@ const ADOPTED_LABEL: &str = "confman.io/adopted";
 const ADDED_ANNOTATION: &str = "confman.io/added-options";
 /// The period in which the `ConfigMap` last had content that was not published, as `FROM/UNTIL`.
 pub const REPAIRED_ANNOTATION: &str = "confman.io/repaired";
-/// Names the `ConfigNamespace` that gets the `ConfigMap`, with its marks, once its owner no longer projects it.
-pub const NEXT_OWNER_ANNOTATION: &str = "confman.io/adopt-next";
-/// The manifest of a client-side apply. `kubectl apply --prune` deletes only objects that have it.
-pub const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// Object names are limited to 253 characters, of which the suffix of a copy takes 20.
-const MAX_NAME_PREFIX_CHARS: usize = 233;
 const ARGO_CD_PREFIX: &str = "argocd.argoproj.io/";
 
 /// The annotations that keep each deployer from deleting an object. Those of Argo CD are comma-separated lists.
@@ -59,72 +54,24 @@ const OWN_ANNOTATIONS: [&str; 10] = [
     ADOPT_ANNOTATION,
     ADDED_ANNOTATION,
     REPAIRED_ANNOTATION,
-    baseline::BASELINE_ANNOTATION,
+    BASELINE_ANNOTATION,
     PROJECTION_OWNER_ANNOTATION,
     PROJECTION_DIGEST_ANNOTATION,
     PROJECTION_REVISION_ANNOTATION,
 ];
 
-fn annotation<'a>(metadata: &'a ObjectMeta, name: &str) -> Option<&'a str> {
-    metadata.annotations.as_ref()?.get(name).map(String::as_str)
-}
-
-/// Returns the name of the `ConfigNamespace` that may adopt the `ConfigMap`, or has adopted it.
-pub fn consents_to(metadata: &ObjectMeta) -> Option<&str> {
-    annotation(metadata, ADOPT_ANNOTATION)
-}
-
-pub fn is_adopted(metadata: &ObjectMeta) -> bool {
-    consents_to(metadata).is_some() && annotation(metadata, baseline::BASELINE_ANNOTATION).is_some()
-}
-
-pub fn is_paused(metadata: &ObjectMeta) -> bool {
-    annotation(metadata, PAUSED_ANNOTATION) == Some("true")
-}
-
-/// Returns the command that submits the ignored changes of `config_map` for review, or its content if it is paused.
-pub fn import_command(namespace: &str, owner: &str, config_map: &str) -> String {
-    format!("kubectl confman -n {namespace} import {owner} --from-configmap {config_map}")
-}
-
-/// Returns the bytes of each key, whether text or binary.
-pub fn entries(map: &ConfigMap) -> BTreeMap<&str, &[u8]> {
-    let texts = map
-        .data
-        .iter()
-        .flatten()
-        .map(|(key, text)| (key.as_str(), text.as_bytes()));
-    let binaries = map.binary_data.iter().flatten();
-    texts
-        .chain(binaries.map(|(key, bytes)| (key.as_str(), bytes.0.as_slice())))
-        .collect()
-}
-
-/// Identifies the content of `map`, as the annotation `confman.io/digest` does.
-pub fn content_digest(map: &ConfigMap) -> String {
-    let (no_texts, no_binaries) = (BTreeMap::new(), BTreeMap::new());
-    let texts = map.data.as_ref().unwrap_or(&no_texts);
-    Digest::of_canonical(&(texts, map.binary_data.as_ref().unwrap_or(&no_binaries))).to_string()
-}
-
-fn with_suffix(config_map: &str, suffix: &str) -> String {
-    let prefix: String = config_map.chars().take(MAX_NAME_PREFIX_CHARS).collect();
-    format!("{}-{suffix}", prefix.trim_end_matches('.'))
-}
-
 /// Names the `ConfigMap` from which the operator restores `config_map` after a deployer has deleted or replaced it.
 pub fn backup_name(config_map: &str) -> String {
-    with_suffix(config_map, "adoption")
+    CopyKind::Backup.name(config_map, "")
 }
 
 /// Names the copy of `config_map` that the pods of a deploy's new template get.
 pub fn deploy_copy_name(config_map: &str, id: &str) -> String {
-    with_suffix(config_map, &format!("deploy-{id}"))
+    CopyKind::Deploy.name(config_map, id)
 }
 
 pub fn is_deploy_copy(config_map: &str, name: &str) -> bool {
-    let id = name.strip_prefix(&deploy_copy_name(config_map, ""));
-    id.is_some_and(|id| id.len() == deploys::ID_CHARS && id.bytes().all(|byte| byte.is_ascii_hexdigit()))
+    CopyKind::Deploy.is_copy(config_map, name)
 }
 
 /// Marks `map` as adopted by the `ConfigNamespace` `owner`. The first call takes its content for that of the deployer's

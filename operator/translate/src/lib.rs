@@ -1,7 +1,8 @@
 //! Converts between Kubernetes objects (`confman-crds`) and the state machine's types, validating fields on the way.
 //!
 //! Admission, the controllers and the kubectl plugin all use this crate, so what admission signs is exactly what a node
-//! verifies. It also holds the text that reviewers read (`changes`, `inheritance`). Only `users` does I/O.
+//! verifies. It also holds the text that reviewers read (`changes`, `inheritance`), and the one model of a team's
+//! `ConfigMap`s and workloads (`config_map`, `workload`). Only `users` does I/O.
 
 pub mod adoption;
 pub mod changes;
@@ -9,6 +10,8 @@ mod cluster;
 pub mod cluster_roles;
 #[doc(hidden)]
 mod compat;
+#[doc(hidden)]
+pub mod config_map;
 pub mod config_set;
 mod identity;
 pub mod inheritance;
@@ -29,6 +32,8 @@ pub mod text;
 pub mod users;
 pub mod warnings;
 mod webhook;
+#[doc(hidden)]
+pub mod workload;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

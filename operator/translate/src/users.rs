@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use confman_crds::WorkloadRef;
 use futures::future::join_all;
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::batch::v1::{CronJob, Job};
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
+use kube::api::{ApiResource, DynamicObject, ListParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::Value;
 
 use crate::pod_template;
+use crate::workload::{self, Workload};
 
 const PAGE_SIZE: u32 = 100;
 const ARGO_ROLLOUT: &str = "Rollout";
@@ -32,6 +33,15 @@ impl User {
             object,
             config_maps: references.into_iter().map(|reference| reference.name).collect(),
         }
+    }
+
+    /// Returns `None` for a pod, a Job or a `CronJob`.
+    #[doc(hidden)]
+    pub fn to_workload(&self) -> Option<Workload> {
+        Some(Workload {
+            kind: workload::parse_kind(&self.kind)?,
+            object: self.object.clone(),
+        })
     }
 }
 
@@ -58,21 +68,70 @@ pub async fn list(client: &Client, namespace: &str) -> kube::Result<Vec<User>> {
 /// Like [`list`], but keeps the error of each kind, and the objects that name no `ConfigMap`, such as a `Rollout` with a
 /// `workloadRef`.
 pub async fn list_by_kind(client: &Client, namespace: &str) -> Vec<(ApiResource, kube::Result<Vec<User>>)> {
-    let resources = vec![
-        ApiResource::erase::<Deployment>(&()),
-        ApiResource::erase::<StatefulSet>(&()),
-        ApiResource::erase::<DaemonSet>(&()),
-        ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", ARGO_ROLLOUT)),
-        ApiResource::erase::<CronJob>(&()),
-        ApiResource::erase::<Job>(&()),
-        ApiResource::erase::<Pod>(&()),
-    ];
+    let resources = resources();
     let mut requests = Vec::new();
     for resource in &resources {
         requests.push(list_kind(client, namespace, resource));
     }
     let results = join_all(requests).await;
     resources.into_iter().zip(results).collect()
+}
+
+fn resources() -> Vec<ApiResource> {
+    let others = [
+        ApiResource::erase::<CronJob>(&()),
+        ApiResource::erase::<Job>(&()),
+        ApiResource::erase::<Pod>(&()),
+    ];
+    workload::KINDS
+        .into_iter()
+        .map(workload::resource)
+        .chain(others)
+        .collect()
+}
+
+/// Reads the owner of a pod. `name` must be safe in a URL.
+#[doc(hidden)]
+pub async fn get_owner(
+    client: &Client,
+    namespace: &str,
+    kind: &str,
+    name: &str,
+) -> kube::Result<Option<DynamicObject>> {
+    match resources().into_iter().find(|resource| resource.kind == kind) {
+        Some(resource) => get(client, namespace, &resource, name).await,
+        None => Ok(None),
+    }
+}
+
+/// Reads a workload. A `Rollout` gets the pod template that it refers to, if that exists.
+#[doc(hidden)]
+pub async fn get_workload(client: &Client, namespace: &str, reference: &WorkloadRef) -> kube::Result<Option<Workload>> {
+    let kind = reference.kind;
+    let Some(object) = get(client, namespace, &workload::resource(kind), &reference.name).await? else {
+        return Ok(None);
+    };
+    let mut found = Workload { kind, object };
+    if let Some(owner) = found.template_owner()
+        && let Some(deployment) = get(client, namespace, &workload::resource(owner.kind), &owner.name).await?
+    {
+        found.inline_template(&deployment);
+    }
+    Ok(Some(found))
+}
+
+async fn get(
+    client: &Client,
+    namespace: &str,
+    resource: &ApiResource,
+    name: &str,
+) -> kube::Result<Option<DynamicObject>> {
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, resource);
+    match Box::pin(api.get(name)).await {
+        // Without the CRD, the response is no Kubernetes status, so `get_opt` would fail.
+        Err(kube::Error::Api(status)) if status.code == 404 => Ok(None),
+        found => found.map(Some),
+    }
 }
 
 async fn list_kind(client: &Client, namespace: &str, resource: &ApiResource) -> kube::Result<Vec<User>> {

@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use confman_e2e::harness::kubectl::text_at;
 use confman_e2e::harness::release::Release;
 use confman_translate::adoption;
-use confman_translate::adoption::deploys::{Deploys, Obstacle, Phase, Stored};
+use confman_translate::config_map::deploys::{Deploys, Obstacle, Phase, Stored};
 use flate2::read::GzDecoder;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, from_value, json};
@@ -151,7 +151,11 @@ fn pending_deploy_yields_the_copy_that_its_pods_mount() -> anyhow::Result<()> {
     for state in State::all()? {
         let shared = state.config_map(CONFIG_MAP)?;
         let mut deploys = Deploys::read(&shared);
-        let Some(pending) = deploys.pending.clone().filter(|deploy| deploy.phase == Phase::Updating) else {
+        let Some(pending) = deploys
+            .pending()
+            .cloned()
+            .filter(|deploy| deploy.phase == Phase::Updating)
+        else {
             continue;
         };
         let name = adoption::deploy_copy_name(CONFIG_MAP, &pending.copy_id);
@@ -198,7 +202,7 @@ fn recordings_have_every_phase_and_reported_state() -> anyhow::Result<()> {
         let states = State::of(release)?;
         let (mut phases, mut reported) = (BTreeSet::new(), BTreeSet::new());
         for state in &states {
-            let pending = Deploys::read(&state.config_map(CONFIG_MAP)?).pending;
+            let pending = Deploys::read(&state.config_map(CONFIG_MAP)?).pending().cloned();
             phases.extend(pending.map(|deploy| phase_name(&deploy.phase)));
             reported.extend(state.status()?["deploys"][0]["state"].as_str());
         }

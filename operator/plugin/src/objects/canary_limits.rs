@@ -1,6 +1,7 @@
 //! Says what the canary of a workload cannot detect or do, for `onboard` and `doctor`.
 
 use confman_crds::{ConfigNamespace, RELOAD_ANNOTATION, WorkloadKind, WorkloadRef};
+use confman_translate::workload::Replicas;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
@@ -15,7 +16,7 @@ pub(crate) fn find(workload: &WorkloadRef, object: &DynamicObject, restarts: boo
     let spec = &object.data["spec"];
     let containers = spec["template"]["spec"]["containers"].as_array();
     let containers = containers.map(Vec::as_slice).unwrap_or_default();
-    let replicas = spec["replicas"].as_i64().unwrap_or(1);
+    let replicas = Replicas::of(object);
     let reloads = object
         .annotations()
         .get(RELOAD_ANNOTATION)
@@ -23,9 +24,9 @@ pub(crate) fn find(workload: &WorkloadRef, object: &DynamicObject, restarts: boo
     let mut limits = Vec::new();
     match containers.iter().find(|it| it["readinessProbe"].is_object()) {
         None => limits.extend(containers.first().map(|first| missing_probe(workload, first))),
-        Some(probed) => limits.extend(unready_standby(workload, replicas, &object.data["status"], probed)),
+        Some(probed) => limits.extend(unready_standby(workload, replicas, probed)),
     }
-    if replicas == 1 && restarts && !reloads {
+    if replicas.desired == 1 && restarts && !reloads {
         limits.extend(single_replica(workload, spec));
     }
     limits
@@ -65,12 +66,12 @@ fn missing_probe(workload: &WorkloadRef, container: &Value) -> Limit {
 }
 
 /// One look cannot tell a standby from a pod that is down, so the message leaves that open.
-fn unready_standby(workload: &WorkloadRef, replicas: i64, status: &Value, container: &Value) -> Option<Limit> {
-    let ready = status["readyReplicas"].as_i64()?;
-    let is_updated = status["updatedReplicas"] == replicas && status["replicas"] == replicas;
-    (is_updated && (1..replicas).contains(&ready)).then(|| Limit {
+fn unready_standby(workload: &WorkloadRef, replicas: Replicas, container: &Value) -> Option<Limit> {
+    let Replicas { ready, desired, .. } = replicas;
+    let is_settled = workload.kind != WorkloadKind::DaemonSet && !replicas.is_updating() && replicas.total == desired;
+    (is_settled && (1..desired).contains(&ready)).then(|| Limit {
         message: format!(
-            "{workload} has {ready} of {replicas} pods ready. A standby that is never ready fails as a canary, and \
+            "{workload} has {ready} of {desired} pods ready. A standby that is never ready fails as a canary, and \
              blocks ordinary changes"
         ),
         fix: format!(

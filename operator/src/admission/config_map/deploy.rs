@@ -5,15 +5,13 @@
 
 use confman_api::deploy::{DeployRequest, DeployVerdict};
 use confman_crds::ConfigNamespace;
-use confman_translate::adoption::deploys::{Conflicts, Deploy, Deploys, Stored, Update};
 use confman_translate::adoption::{self, list_keys};
+use confman_translate::config_map::canary::Surroundings;
+use confman_translate::config_map::deploys::{Conflicts, Deploy, Deploys, Event, Stored, Update};
+use confman_translate::config_map::templates::{Progress, Users};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
-
-use super::canary::Surroundings;
-use crate::deploy;
-use crate::deploy::templates::{Progress, Users};
 
 /// An update as the API server is about to store it.
 #[derive(Clone, Copy)]
@@ -26,6 +24,11 @@ pub(crate) struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
+    /// One update may pause a `ConfigMap` and edit it, so its stored marks do not tell.
+    pub(super) fn leaves_paused(&self) -> bool {
+        adoption::is_paused(&self.attempted.metadata)
+    }
+
     pub(super) fn has_other_content(&self) -> bool {
         adoption::entries(self.attempted) != adoption::entries(self.stored)
     }
@@ -86,12 +89,12 @@ impl<'a> NewDeploy<'a> {
     /// An error in `surroundings` is the reason why there is no canary.
     pub(crate) fn merge(mut self, surroundings: Result<Surroundings, String>, now: Timestamp) -> MergedDeploy<'a> {
         let (name, deploys) = (self.attempt.stored.name_any(), &mut self.deploys);
-        deploys.settle();
+        deploys.on(Event::ContentChanged);
         if let Ok(surroundings) = &surroundings
-            && let Some(earlier) = deploys.pending.clone()
+            && let Some(earlier) = deploys.pending().cloned()
             && Users::of(&name, &surroundings.users).progress(&earlier) == Progress::Finished
         {
-            deploys.finish(earlier);
+            deploys.on(Event::Finished(earlier));
         }
         let (deploy, conflicts) = deploys.prepare(&self.update, Some(self.attempt.user.to_owned()), now);
         let arrival = match &surroundings {
@@ -116,8 +119,8 @@ impl MergedDeploy<'_> {
             return None;
         }
         let path = confman_translate::namespace_path(&self.new.owner.spec).ok()?;
-        let files = self.new.deploys.files_of(&self.deploy);
-        Some(deploy::to_request(path, self.name(), &self.deploy, files))
+        let name = self.name();
+        Some(self.new.deploys.to_request(&self.deploy, path, name))
     }
 
     /// Fails with the cause if a rule forbids the deploy. Otherwise postpones it, if that does no harm.
@@ -142,11 +145,11 @@ impl MergedDeploy<'_> {
         if self.deploy.removes_key() && !self.new.update.lists_keys {
             return Err("with this deployer, a pending removal of a key looks the same as its rollback".to_owned());
         }
-        let mut pending = self.deploy.clone();
-        surroundings.note_templates(owner, &self.name(), deploys.pending.as_ref(), &mut pending)?;
+        let checked = surroundings.check(owner, &self.name(), deploys.pending(), &self.deploy.copy_id);
+        let templates = checked.map_err(|cause| cause.to_string())?;
         let (mut deploys, mut map) = (deploys.clone(), self.new.admitted.clone());
-        deploys.pending = Some(pending);
-        if deploy::store(&mut deploys, &mut map) != Stored::Everything {
+        deploys.on(Event::Postponed(self.deploy.clone(), templates));
+        if deploys.store(&mut map) != Stored::Everything {
             return Err("the changed files are too large for an annotation".to_owned());
         }
         Ok(Box::new(map))
@@ -157,7 +160,7 @@ impl MergedDeploy<'_> {
         let Arrival::Postponed(map) = &self.arrival else {
             return None;
         };
-        Some((map, deploy::copy_name(map, &self.deploy)))
+        Some((map, self.deploy.copy_name(&self.name())))
     }
 
     pub(crate) fn give_up_canary(&mut self, cause: String) {
@@ -167,11 +170,11 @@ impl MergedDeploy<'_> {
     pub(crate) fn admit(mut self) -> Admitted {
         let (name, deploys) = (self.name(), &mut self.new.deploys);
         match self.arrival {
-            Arrival::InEffect => deploys.finish(self.deploy),
+            Arrival::InEffect => deploys.on(Event::Finished(self.deploy)),
             Arrival::AtOnce(cause) => {
                 let note = format!("ConfigMap {name} changes at once, without a canary: {cause}");
                 self.notes.push(note);
-                deploys.let_through(self.deploy);
+                deploys.on(Event::LetThrough(self.deploy));
             }
             Arrival::Postponed(map) => {
                 if deploys.cannot_be_staged(&self.deploy) {
@@ -184,9 +187,9 @@ impl MergedDeploy<'_> {
             }
         }
         if self.new.is_detached && self.new.update.is_by_hand() {
-            deploys.keep_content_of(self.new.attempt.attempted);
+            deploys.on(Event::Edited(self.new.attempt.attempted));
         }
-        deploy::store(deploys, &mut self.new.admitted);
+        deploys.store(&mut self.new.admitted);
         Admitted::new(self.new.admitted, join(&self.notes))
     }
 

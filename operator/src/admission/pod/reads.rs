@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_crds::{ConfigNamespace, Projection, WatchProgress, WorkloadRef};
-use confman_translate::adoption::deploys::Deploys;
+use confman_translate::config_map::deploys::Deploys;
 use confman_translate::pod_template::Reference;
 use futures::future::{join_all, join3, try_join_all};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -15,8 +15,8 @@ use kube::{Api, Client, Resource as _};
 use parking_lot::Mutex;
 use serde::Deserialize;
 
-use crate::canary::owns;
-use crate::deploy::is_accepted;
+use confman_translate::config_map::standing;
+use confman_translate::workload::owns;
 
 const MAX_HINTS: usize = 10_000;
 
@@ -110,7 +110,9 @@ pub(super) async fn read(
     owners.extend(get_all(client, &collection, &unread).await?);
     let mut deployable = BTreeSet::new();
     for (name, lacks_deploy) in names.iter().zip(lacks_deploy) {
-        let accepts_deploys = owners.iter().any(|owner| is_accepted(&owner.status.projections, name));
+        let accepts_deploys = owners
+            .iter()
+            .any(|owner| standing::accepts_deploys(&owner.status.projections, name));
         let hint = owners.iter().find(|owner| owner.projects(name)).map(|owner| Hint {
             owner: owner.metadata.name.clone(),
             accepts_deploys,
@@ -158,7 +160,7 @@ async fn is_known_to_lack_deploy(maps: &Api<ConfigMap>, name: &str, is_hinted: b
         && maps
             .get(name)
             .await
-            .is_ok_and(|map| Deploys::read(&map).pending.is_none())
+            .is_ok_and(|map| Deploys::find_pending(&map).is_none())
 }
 
 fn set_hint(key: String, hint: Option<Hint>) {

@@ -2,7 +2,9 @@
 
 use confman_crds::ROLLOUT_RESTART_ANNOTATION;
 use confman_translate::pod_template;
+use confman_translate::workload::Replicas;
 use kube::api::DynamicObject;
+use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
 /// A workload with pods of several templates may always change, because that can be a rollback to its older pods.
@@ -10,7 +12,7 @@ pub(super) fn is_split_by_workload(stored: &Value, attempted: &Value, config_map
     let references = pod_template::config_maps(attempted);
     references.iter().any(|reference| reference.name == config_map)
         && deployed_template(stored) != deployed_template(attempted)
-        && !is_updating(stored)
+        && !has_several_templates(stored)
 }
 
 /// Returns the spec, labels and annotations of the pod template, without the operator's annotation.
@@ -22,15 +24,9 @@ fn deployed_template(workload: &Value) -> (&Value, &Value, Map<String, Value>) {
     (&template["spec"], &metadata["labels"], annotations)
 }
 
-fn is_updating(workload: &Value) -> bool {
-    let status = &workload["status"];
-    let count = |field: &str| status[field].as_i64().unwrap_or(0);
-    let observed = &status["observedGeneration"];
-    // Argo Rollouts reports it as text.
-    let observed = observed.as_i64().or_else(|| observed.as_str()?.parse().ok());
-    let total = count("replicas").max(count("currentNumberScheduled"));
-    let updated = count("updatedReplicas").max(count("updatedNumberScheduled"));
-    total > 0 && (observed < workload["metadata"]["generation"].as_i64() || updated < total)
+fn has_several_templates(workload: &Value) -> bool {
+    let replicas = DynamicObject::deserialize(workload).map(|object| Replicas::of(&object));
+    replicas.is_ok_and(|replicas| replicas.total > 0 && replicas.is_updating())
 }
 
 /// Returns the pod template of a workload, or a pod itself.

@@ -3,24 +3,23 @@
 use std::time::Duration;
 
 use confman_api::client::OperatorClient;
-use confman_api::deploy::{DeployRequest, DeployVerdict, DeployedFile};
+use confman_api::deploy::{DeployRequest, DeployedFile};
 use confman_api::digest::Digest;
 use confman_crds::Projection;
-use confman_translate::adoption::deploys::{Deploys, Obstacle, Phase, Record};
-use confman_translate::adoption::{self, REPAIRED_ANNOTATION};
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::config_map::deploys::{Deploys, Event, Obstacle, Record};
+use confman_translate::config_map::templates::Users;
+use confman_translate::text::short_digest;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::PostParams;
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 
 use super::DeployOwner;
 use super::observe::{ObservedMap, list_users};
 use super::plan::{NodeRequest, Planned};
-use crate::controllers::config_map::first_values::{find_open_request, has_no_keys};
-use crate::controllers::config_map::plan::ConfigMapWrite;
-use crate::controllers::config_map::{self, content, short_digest, source};
-use crate::deploy::templates::Users;
-use crate::deploy::{self, write_copy};
+use crate::config_map::first_values::{find_open_request, has_no_keys};
+use crate::config_map::plan::{ConfigMapWrite, plan_deploy_copy, plan_deploys};
+use crate::config_map::{self, content, source};
 use crate::error::Error;
 use crate::runtime::context::EventSpec;
 
@@ -28,12 +27,6 @@ use crate::runtime::context::EventSpec;
 const DELETION_GRACE_PERIOD: Duration = Duration::from_secs(2);
 /// Admission writes a copy before its pod exists, so a younger one is not deleted.
 const MIN_COPY_AGE: SignedDuration = SignedDuration::from_secs(30);
-
-fn config_maps(owner: &DeployOwner<'_>) -> Api<ConfigMap> {
-    owner
-        .context
-        .namespaced_api(&owner.object.namespace().unwrap_or_default())
-}
 
 pub(super) async fn execute(owner: &DeployOwner<'_>, found: &ObservedMap, planned: Planned) -> Result<(), Error> {
     let (mut map, mut deploys) = (found.map.clone(), planned.deploys);
@@ -48,7 +41,8 @@ pub(super) async fn execute(owner: &DeployOwner<'_>, found: &ObservedMap, planne
         owner.context.publish_event(owner.object, event).await;
     }
     Box::pin(sync_copies(owner, &map, &deploys)).await?;
-    if let Err(error) = found.backup.write(owner.object, &map, owner.context).await {
+    let writer = config_map::writer_for(owner.object, owner.context);
+    if let Err(error) = writer.write_copy(found.backup.plan(owner.object, &map), &map).await {
         let note = format!("ConfigMap {name} has no backup, so a reinstall cannot be merged: {error}");
         let event = EventSpec::warning("BackupFailed", format!("Back up {name}"), note);
         owner.context.publish_event(owner.object, event).await;
@@ -67,17 +61,12 @@ async fn store(
     deploys: &mut Deploys,
     wrong_since: Option<Timestamp>,
 ) -> Result<(), Error> {
-    let mut next = map.clone();
-    adoption::adopt(&mut next, &owner.object.name_any());
-    next.annotations_mut()
-        .extend(wrong_since.map(|since| (REPAIRED_ANNOTATION.to_owned(), format!("{since}/"))));
-    deploy::store(deploys, &mut next);
-    if next == *map {
+    let write = plan_deploys(owner.object, map, deploys, wrong_since);
+    if write == ConfigMapWrite::UpToDate {
         return Ok(());
     }
     // Whoever has fetched files from before a deploy was recorded must still find it among the unrecorded ones.
     let _writing = owner.context.projections.lock(owner.object).await;
-    let write = ConfigMapWrite::Replace(Box::new(next), false);
     if let Some(stored) = Box::pin(config_map::write(owner.object, write, owner.context)).await? {
         *map = stored;
     }
@@ -97,46 +86,23 @@ async fn ask_nodes(
                 .withdraw_deploy(owner.path, &id, "a newer deploy or pod template replaces its canary")
                 .await;
             withdrawn.map_err(Error::node("withdraw a deploy"))?;
-            deploys.staged = None;
+            deploys.on(Event::Withdrawn);
         }
-        NodeRequest::Record(unrecorded) => match record(owner, nodes, name, unrecorded).await? {
-            None => deploys.forget_unrecorded(),
-            obstacle => deploys.obstacle = obstacle,
-        },
-        NodeRequest::Stage(mut pending) => {
-            let request = deploy::to_request(owner.path.clone(), name, &pending, deploys.files_of(&pending));
-            pending.phase = match publish(nodes, &request).await? {
-                None => Phase::RollingOut,
-                obstacle => Phase::Waiting(obstacle),
-            };
-            deploys.pending = Some(*pending);
+        NodeRequest::Record(unrecorded) => {
+            let obstacle = publish(nodes, &unrecorded.into_request(owner.path.clone(), name)).await?;
+            deploys.on(obstacle.map_or(Event::Recorded, Event::RecordDelayed));
+        }
+        NodeRequest::Stage(pending) => {
+            let obstacle = publish(nodes, &deploys.to_request(&pending, owner.path.clone(), name)).await?;
+            deploys.on(obstacle.map_or(Event::Published, Event::Delayed));
         }
     }
     Ok(())
 }
 
-async fn record(
-    owner: &DeployOwner<'_>,
-    nodes: &OperatorClient,
-    config_map: String,
-    record: Record,
-) -> Result<Option<Obstacle>, Error> {
-    let request = DeployRequest {
-        namespace: owner.path.clone(),
-        config_map,
-        id: record.id,
-        user: record.user,
-        files: record.files,
-        is_applied: true,
-    };
-    publish(nodes, &request).await
-}
-
 async fn publish(nodes: &OperatorClient, request: &DeployRequest) -> Result<Option<Obstacle>, Error> {
     match nodes.publish_deploy(request).await {
-        Ok(DeployVerdict::Accepted | DeployVerdict::AcceptedWithWarning { .. }) => Ok(None),
-        Ok(DeployVerdict::Waiting { cause } | DeployVerdict::Frozen { cause }) => Ok(Some(Obstacle::Temporary(cause))),
-        Ok(DeployVerdict::Refused { cause }) => Ok(Some(Obstacle::Refusal(cause))),
+        Ok(verdict) => Ok(Obstacle::of(verdict)),
         Err(error) => match error.problem().filter(|_| !error.is_transient()) {
             Some(problem) => Ok(Some(Obstacle::Refusal(problem.detail.clone()))),
             None => Err(Error::node("publish a deploy")(error)),
@@ -146,32 +112,34 @@ async fn publish(nodes: &OperatorClient, request: &DeployRequest) -> Result<Opti
 
 fn copy_names(owner: &DeployOwner<'_>, config_map: &str) -> Vec<String> {
     let mut names = owner.context.projections.owned_names(owner.object).unwrap_or_default();
-    names.retain(|name| adoption::is_deploy_copy(config_map, name));
+    names.retain(|name| CopyKind::Deploy.is_copy(config_map, name));
     names
 }
 
 /// Updates the copies of `shared`, and deletes those that no pod needs. The newest stays for the next deploy to clean up, since
 /// its pods usually run until then.
 async fn sync_copies(owner: &DeployOwner<'_>, shared: &ConfigMap, deploys: &Deploys) -> Result<(), Error> {
-    let api = config_maps(owner);
+    let writer = config_map::writer_for(owner.object, owner.context);
     let mut finished = Vec::new();
     for name in copy_names(owner, &shared.name_any()) {
-        let Some(existing) = api
-            .get_opt(&name)
+        let Some(existing) = writer
+            .read(&name)
             .await
             .map_err(Error::kubernetes("read a ConfigMap"))?
         else {
             continue;
         };
         let created_at = existing.creation_timestamp().map(|time| time.0).unwrap_or_default();
-        let written = write_copy(&api, shared, &name, Some(existing), &PostParams::default()).await;
+        let written = writer
+            .write_copy(plan_deploy_copy(shared, &name, Some(existing)), shared)
+            .await;
         written.map_err(Error::kubernetes("write the copy of a ConfigMap"))?;
         finished.push((created_at, name));
     }
     finished.sort();
     finished.pop();
     finished.retain(|(created_at, _)| {
-        deploys.pending.is_none() && Timestamp::now().duration_since(*created_at) > MIN_COPY_AGE
+        deploys.pending().is_none() && Timestamp::now().duration_since(*created_at) > MIN_COPY_AGE
     });
     delete_unused(owner, finished.into_iter().map(|(_, name)| name).collect()).await
 }
@@ -230,7 +198,8 @@ pub(super) async fn record_first_content(
             })
             .collect(),
     };
-    if let Some(Obstacle::Refusal(cause)) = record(owner, nodes, map.name_any(), first).await? {
+    let request = first.into_request(owner.path.clone(), map.name_any());
+    if let Some(Obstacle::Refusal(cause)) = publish(nodes, &request).await? {
         let note = format!(
             "the content of ConfigMap {} cannot be published: {cause}",
             map.name_any()

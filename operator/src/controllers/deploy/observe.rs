@@ -4,7 +4,8 @@ use confman_api::client::OperatorClient;
 use confman_api::deploy::DeployProgress;
 use confman_api::rollout::{RolloutChangeState, RolloutState};
 use confman_crds::Projection;
-use confman_translate::adoption::deploys::{Content, Deploys};
+use confman_translate::config_map::deploys::{Content, Deploys};
+use confman_translate::config_map::standing::{Adoption, Standing, is_listed_as_adopted};
 use confman_translate::reader_rollout::has_restart_stage;
 use confman_translate::users::{self, User};
 use jiff::Timestamp;
@@ -12,9 +13,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
 use super::DeployOwner;
-use crate::controllers::config_map::backup::Backup;
-use crate::controllers::config_map::{self, adopted, content, hold, source};
-use crate::deploy::is_overwritten;
+use crate::config_map::backup::Backup;
+use crate::config_map::{self, content, hold, source};
 use crate::error::{Error, with_causes};
 
 #[derive(Default)]
@@ -33,7 +33,7 @@ pub(crate) struct ObservedMap {
     pub map: ConfigMap,
     pub deploys: Deploys,
     pub backup: Backup,
-    pub accepts_deploys: bool,
+    pub standing: Standing,
     /// `None` if no deploy needs the nodes, they do not answer, or the `ConfigMap` is held.
     pub store: Option<Store>,
 }
@@ -42,7 +42,12 @@ impl ObservedMap {
     /// Whether it has content that is not to be taken for a deploy, or cannot be merged yet.
     pub(crate) fn is_left_alone(&self) -> bool {
         let can_merge = self.store.is_some() || self.backup.original(&self.map.name_any()).is_some();
-        is_overwritten(&self.map) && !(self.accepts_deploys && can_merge)
+        self.standing.is_overwritten && !(self.standing.accepts_deploys && can_merge)
+    }
+
+    /// Whether its deploys need anything from the nodes.
+    pub(crate) const fn needs_store(&self) -> bool {
+        self.deploys.is_in_progress() || self.deploys.has_unrecorded() || self.standing.is_overwritten
     }
 }
 
@@ -62,26 +67,28 @@ pub(super) async fn observe(owner: &DeployOwner<'_>) -> Result<Observed, Error> 
     let mut observed = Observed::default();
     for projection in &object.spec.projections {
         let name = &projection.config_map_name;
-        let accepts_deploys = projection.accept_deploys == Some(true);
-        if !accepts_deploys && !adopted::is_listed(object, name) {
+        if projection.accept_deploys != Some(true) && !is_listed_as_adopted(object, name) {
             continue;
         }
-        match config_map::read(object, name, context).await? {
-            None => observed
+        let Some(map) = config_map::read(object, name, context).await? else {
+            observed
                 .deleted
-                .extend(config_map::read_deleted(object, name, context).await?),
-            Some(map) if adopted::awaits_adoption(object, &map) => observed.unadopted.push((projection.clone(), map)),
-            Some(map) if !adopted::is_adopted_by(object, &map.metadata) => {}
-            Some(map) => {
-                let deploys = Deploys::read(&map);
-                observed.maps.push(ObservedMap {
-                    store: Box::pin(read_store_if_needed(owner, projection, &map, &deploys)).await?,
-                    backup: Backup::read(object, name, context).await?,
-                    accepts_deploys,
-                    deploys,
-                    map,
-                });
-            }
+                .extend(config_map::read_deleted(object, name, context).await?);
+            continue;
+        };
+        let standing = Standing::of(object, &map);
+        if standing.adoption == Adoption::Awaited {
+            observed.unadopted.push((projection.clone(), map));
+        } else if standing.is_adopted() {
+            let mut found = ObservedMap {
+                deploys: Deploys::read(&map),
+                backup: Backup::read(object, name, context).await?,
+                store: None,
+                standing,
+                map,
+            };
+            found.store = Box::pin(read_store_if_needed(owner, projection, &found)).await?;
+            observed.maps.push(found);
         }
     }
     if observed.maps.iter().any(|found| found.deploys.is_in_progress()) {
@@ -100,14 +107,12 @@ pub(super) async fn list_users(owner: &DeployOwner<'_>) -> Result<Vec<User>, Err
 async fn read_store_if_needed(
     owner: &DeployOwner<'_>,
     projection: &Projection,
-    map: &ConfigMap,
-    deploys: &Deploys,
+    found: &ObservedMap,
 ) -> Result<Option<Store>, Error> {
-    let is_needed = deploys.is_in_progress() || deploys.has_unrecorded() || is_overwritten(map);
-    let Some(nodes) = owner.nodes.filter(|_| is_needed) else {
+    let Some(nodes) = owner.nodes.filter(|_| found.needs_store()) else {
         return Ok(None);
     };
-    match read_store(owner, nodes, projection, map, deploys).await {
+    match read_store(owner, nodes, projection, &found.map, &found.deploys).await {
         Err(error) if !matches!(error, Error::RolloutMoved) => {
             tracing::warn!(error = with_causes(&error), "a deploy goes on without the nodes");
             Ok(None)
@@ -124,9 +129,9 @@ async fn read_store(
     deploys: &Deploys,
 ) -> Result<Option<Store>, Error> {
     let (object, context) = (owner.object, owner.context);
-    let progress = match &deploys.staged {
-        Some(staged) => nodes
-            .get_deploy(owner.path, &staged.deploy.id)
+    let progress = match deploys.staged_id() {
+        Some(id) => nodes
+            .get_deploy(owner.path, id)
             .await
             .map_err(Error::node("read a deploy"))?,
         None => DeployProgress::Unknown,

@@ -2,17 +2,15 @@
 
 use std::time::Duration;
 
-use confman_api::deploy::DeployProgress;
 use confman_translate::adoption;
-use confman_translate::adoption::deploys::{Deploy, Deploys, Obstacle, Phase, Record, Staged};
+use confman_translate::config_map::deploys::{Deploy, Deploys, Event, Obstacle, Phase, Record};
+use confman_translate::config_map::templates::{Progress, Users};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
 use super::observe::{Observed, ObservedMap, Store};
-use crate::controllers::config_map::adopted::overwritten_at;
-use crate::deploy::is_overwritten;
-use crate::deploy::templates::{Progress, Replicas, Users};
+use crate::config_map::adopted::overwritten_at;
 
 /// How long after a `ConfigMap` the workloads and other `ConfigMap`s of the same deploy usually arrive.
 const GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(10);
@@ -44,21 +42,18 @@ pub(crate) enum NodeRequest {
 impl Planned {
     /// Workloads are polled. Changes of `ConfigMap`s and of the nodes' state trigger a reconcile.
     pub(crate) fn requeue(&self, now: Timestamp) -> Option<Duration> {
-        let is_recent = self
-            .deploys
-            .pending
-            .iter()
-            .any(|pending| now.duration_since(pending.at) < FAST_POLL_PERIOD);
-        match self.deploys.pending.as_ref().map(|pending| &pending.phase) {
+        let pending = self.deploys.pending();
+        let is_recent = pending.is_some_and(|pending| now.duration_since(pending.at) < FAST_POLL_PERIOD);
+        match pending.map(|pending| &pending.phase) {
             Some(Phase::Waiting(None) | Phase::Updating) if is_recent => Some(FAST_POLL_INTERVAL),
             Some(Phase::Waiting(_) | Phase::Updating | Phase::RollingOut) => Some(SLOW_POLL_INTERVAL),
-            None if self.deploys.restarting_since.is_some() => Some(SLOW_POLL_INTERVAL),
+            None if self.deploys.restarting_since().is_some() => Some(SLOW_POLL_INTERVAL),
             Some(Phase::Undone(_)) | None => self.deploys.has_unrecorded().then_some(SLOW_POLL_INTERVAL),
         }
     }
 
     fn skip_canary(&mut self, deploy: Deploy, cause: &'static str) {
-        self.deploys.let_through(deploy);
+        self.deploys.on(Event::LetThrough(deploy));
         self.skipped_canary = Some(cause);
     }
 }
@@ -98,28 +93,24 @@ fn follow(observed: &Observed, found: &ObservedMap) -> Planned {
         skipped_canary: None,
         request: None,
     };
-    planned.deploys.is_accepted = found.accepts_deploys;
-    if !found.accepts_deploys {
-        planned
-            .deploys
-            .pending
-            .take_if(|pending| pending.phase != Phase::Updating);
-    } else if is_overwritten(&found.map) || found.deploys.has_missed_deploy(&found.map.metadata) {
+    let standing = &found.standing;
+    planned.deploys.on(Event::AcceptanceSet(standing.accepts_deploys));
+    if standing.accepts_deploys && (standing.is_overwritten || found.deploys.has_missed_deploy(&found.map.metadata)) {
         merge_missed_update(&mut planned, found, &users, observed.now);
     }
-    planned.deploys.settle();
+    planned.deploys.on(Event::ContentChanged);
     if let Some(store) = &found.store {
-        follow_rollout(&mut planned.deploys, &store.progress);
-        let has_old_pods = users.workloads().any(|workload| Replicas::of(workload).has_old_pods());
-        planned
-            .deploys
-            .restarting_since
-            .take_if(|since| !has_old_pods && observed.now.duration_since(*since) > RESTART_DELAY);
+        planned.deploys.on(Event::RolloutReported(&store.progress));
+        let is_updating = users.workloads.iter().any(|workload| workload.replicas().is_updating());
+        let since = planned.deploys.restarting_since();
+        if !is_updating && since.is_some_and(|since| observed.now.duration_since(since) > RESTART_DELAY) {
+            planned.deploys.on(Event::PodsRestarted);
+        }
     }
     follow_workloads(&mut planned, &users, observed.now);
     if let Some(due) = find_due(&planned.deploys, observed.now).cloned() {
         if planned.deploys.is_safe_rollback(&due) {
-            planned.deploys.let_through(due);
+            planned.deploys.on(Event::LetThrough(due));
         } else if let Some(cause) =
             find_reason_to_skip_canary(&planned.deploys, &due, found.store.as_ref(), observed.now)
         {
@@ -133,21 +124,20 @@ fn follow(observed: &Observed, found: &ObservedMap) -> Planned {
 fn merge_missed_update(planned: &mut Planned, found: &ObservedMap, users: &Users<'_>, now: Timestamp) {
     let (map, deploys) = (&found.map, &mut planned.deploys);
     let backup = found.backup.original(&map.name_any());
-    deploys.rewind(
-        backup.as_ref(),
-        found.store.as_ref().and_then(|store| store.permanent.first()),
-    );
+    deploys.on(Event::Overwritten {
+        backup: backup.as_ref(),
+        published: found.store.as_ref().and_then(|store| store.permanent.first()),
+    });
     let update = deploys.read_update(map, last_writer(map));
     let needs_content = deploys
-        .pending
-        .iter()
-        .any(|pending| users.progress(pending) != Progress::NoNewTemplate);
+        .pending()
+        .is_some_and(|pending| users.progress(pending) != Progress::NoNewTemplate);
     if !update.is_repeat || needs_content {
         let (deploy, _) = deploys.prepare(&update, None, now);
         planned.skip_canary(deploy, "it was created anew, or admission was down");
     }
-    if adoption::is_paused(&map.metadata) {
-        planned.deploys.keep_content_of(map);
+    if found.standing.is_paused {
+        planned.deploys.on(Event::Edited(map));
     }
     let mut merged = ConfigMap::default();
     planned.deploys.fill(&mut merged);
@@ -164,55 +154,24 @@ fn last_writer(map: &ConfigMap) -> &str {
     last.and_then(|entry| entry.manager.as_deref()).unwrap_or_default()
 }
 
-fn follow_rollout(deploys: &mut Deploys, progress: &DeployProgress) {
-    if deploys.staged.as_ref().is_some_and(Staged::is_baking) {
-        match progress {
-            DeployProgress::RollingOut => {}
-            DeployProgress::Delivered | DeployProgress::Unknown => deploys.staged = None,
-            DeployProgress::Failed { .. } => deploys.reopen_staged(),
-        }
-    }
-    let is_staged = is_pending_staged(deploys);
-    let Some(pending) = deploys.pending.as_mut().filter(|_| is_staged) else {
-        return;
-    };
-    match progress {
-        DeployProgress::Unknown if pending.phase == Phase::RollingOut => pending.phase = Phase::Waiting(None),
-        DeployProgress::Unknown => {}
-        DeployProgress::RollingOut => pending.phase = Phase::RollingOut,
-        DeployProgress::Delivered => deploys.settle_delivered(),
-        DeployProgress::Failed { cause } => mark_undone(pending, cause),
-    }
-}
-
-fn mark_undone(deploy: &mut Deploy, cause: &str) {
-    deploy.phase = Phase::Undone(cause.to_owned());
-    deploy.has_failed = true;
-}
-
-/// Whether the rollout of the staged deploy decides on the pending one.
-fn is_pending_staged(deploys: &Deploys) -> bool {
-    let pair = deploys.staged.as_ref().zip(deploys.pending.as_ref());
-    pair.is_some_and(|(staged, pending)| staged.deploy.id == pending.id && pending.phase != Phase::Updating)
-}
-
 fn follow_workloads(planned: &mut Planned, users: &Users<'_>, now: Timestamp) {
-    let Some(mut pending) = planned.deploys.pending.take() else {
+    let Some(pending) = planned.deploys.pending().cloned() else {
         return;
     };
-    match users.progress(&pending) {
-        Progress::Finished => return planned.deploys.finish(pending),
+    let event = match users.progress(&pending) {
+        Progress::Finished => Event::Finished(pending),
         Progress::Missed => {
             planned.wrong_since = Some(pending.at);
             return planned.skip_canary(pending, "admission has missed a pod of its new template");
         }
-        Progress::Updating => pending.phase = Phase::Updating,
-        Progress::NoNewTemplate if pending.phase != Phase::Updating => users.note_revisions(&mut pending),
-        // The new template was that of the deploy which this one has replaced.
-        Progress::NoNewTemplate if is_in_grace_period(&pending, now) => pending.phase = Phase::Waiting(None),
-        Progress::NoNewTemplate => mark_undone(&mut pending, "its workload has returned to the earlier pod template"),
-    }
-    planned.deploys.pending = Some(pending);
+        Progress::Updating => Event::NewTemplate,
+        Progress::NoNewTemplate if pending.phase != Phase::Updating => {
+            Event::OldPodsSeen(users.with_revisions(pending.templates, &pending.copy_id))
+        }
+        Progress::NoNewTemplate if is_in_grace_period(&pending, now) => Event::NewTemplateWasEarlier,
+        Progress::NoNewTemplate => Event::TemplateRolledBack,
+    };
+    planned.deploys.on(event);
 }
 
 fn is_in_grace_period(deploy: &Deploy, now: Timestamp) -> bool {
@@ -221,8 +180,7 @@ fn is_in_grace_period(deploy: &Deploy, now: Timestamp) -> bool {
 
 fn find_waiting(deploys: &Deploys) -> Option<&Deploy> {
     deploys
-        .pending
-        .as_ref()
+        .pending()
         .filter(|pending| matches!(pending.phase, Phase::Waiting(_)))
 }
 
@@ -238,19 +196,18 @@ fn find_reason_to_skip_canary(
     now: Timestamp,
 ) -> Option<&'static str> {
     let is_untried = due.phase == Phase::Waiting(None);
-    let is_behind_bake = deploys.staged.as_ref().is_some_and(Staged::is_baking);
     match store {
         _ if deploys.cannot_be_staged(due) => Some("a temporary value or a refused deploy is in the same file"),
         _ if deploys.is_rollback(due) && !is_untried => Some("a rollback does not wait"),
         None if is_untried && now.duration_since(due.at) > MAX_WAIT_FOR_NODES => Some("the nodes do not answer"),
-        Some(store) if store.is_blocked && is_behind_bake => Some("the bake of the deploy before it is blocked"),
+        Some(store) if store.is_blocked && deploys.is_baking() => Some("the bake of the deploy before it is blocked"),
         Some(_) | None => None,
     }
 }
 
 /// The `ConfigMap`s of one deploy may depend on each other, so none stays behind.
 fn follow_siblings(planned: &mut Planned, siblings: &[&Deploys]) {
-    let mut applied = siblings.iter().flat_map(|sibling| &sibling.applied);
+    let mut applied = siblings.iter().filter_map(|sibling| sibling.applied());
     if let Some(waiting) = find_waiting(&planned.deploys).cloned()
         && applied.any(|applied| is_in_grace_period(&waiting, applied.at))
     {
@@ -259,21 +216,21 @@ fn follow_siblings(planned: &mut Planned, siblings: &[&Deploys]) {
 }
 
 fn next_request(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now: Timestamp) -> Option<NodeRequest> {
-    if let Some(staged) = &deploys.staged
-        && !staged.is_baking()
-        && !is_pending_staged(deploys)
+    if let Some(id) = deploys.staged_id()
+        && !deploys.is_baking()
+        && !deploys.is_pending_staged()
     {
-        return Some(NodeRequest::Withdraw(staged.deploy.id.clone()));
+        return Some(NodeRequest::Withdraw(id.to_owned()));
     }
     let record = store
         .permanent
         .iter()
         .find_map(|files| deploys.record_for(files.clone()));
     if record.is_none() {
-        deploys.forget_unrecorded();
+        deploys.on(Event::Recorded);
     }
     // An unrecorded deploy that the nodes do not take must not hold up one of other files.
-    let is_record_first = record.is_some() && deploys.obstacle.is_none();
+    let is_record_first = record.is_some() && !deploys.is_record_delayed();
     let staging = if is_record_first {
         None
     } else {
@@ -290,13 +247,11 @@ fn plan_staging(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now
     }
     // Siblings are published in one pass, so that they share their canary.
     let awaits_siblings = !waiting.is_empty() && store.is_busy;
-    if awaits_siblings || deploys.staged.as_ref().is_some_and(Staged::is_baking) || deploys.overlaps_unrecorded(&due) {
+    if awaits_siblings || deploys.is_baking() || deploys.overlaps_unrecorded(&due) {
         let obstacle = Obstacle::Temporary("an earlier change must finish first".to_owned());
-        deploys.pending.as_mut()?.phase = Phase::Waiting(Some(obstacle));
+        deploys.on(Event::Delayed(obstacle));
         return None;
     }
-    if deploys.staged.is_none() {
-        deploys.stage_pending();
-    }
+    deploys.on(Event::Staged);
     Some(NodeRequest::Stage(Box::new(due)))
 }

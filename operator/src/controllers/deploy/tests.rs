@@ -3,7 +3,9 @@
 use confman_api::deploy::{DeployProgress, FileContent};
 use confman_crds::DeployState::{self, Pending, RollingOut, Undone, Unrecorded, Updating};
 use confman_translate::adoption;
-use confman_translate::adoption::deploys::{Content, Deploys};
+use confman_translate::config_map::deploys::{Content, Deploys, Event};
+use confman_translate::config_map::standing::Standing;
+use confman_translate::config_map::templates::Users;
 use confman_translate::users::User;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -12,9 +14,8 @@ use serde_json::{Value, json};
 
 use super::observe::{Observed, ObservedMap, Store};
 use super::plan::{NodeRequest, Planned, plan};
-use crate::controllers::config_map::backup::Backup;
-use crate::deploy::templates::Users;
-use crate::deploy::{build_copy, copy_name, store};
+use crate::config_map::backup::Backup;
+use crate::config_map::plan::plan_deploy_copy;
 
 const FILE: &str = "app.conf";
 
@@ -67,7 +68,7 @@ impl World {
             let mut map = with_text(&ConfigMap::default(), "old");
             map.metadata.name = Some((*name).to_owned());
             adoption::adopt(&mut map, "shop");
-            store(&mut Deploys::read(&map), &mut map);
+            Deploys::read(&map).store(&mut map);
             map
         };
         let template = json!({"spec": {"containers": [{"name": "app", "image": "app:1"}]}});
@@ -104,7 +105,7 @@ impl World {
         let map = &mut self.maps[position];
         let mut deploys = Deploys::read(map);
         change(&mut deploys, map);
-        store(&mut deploys, map);
+        deploys.store(map);
     }
 
     /// Makes a deploy pending, as admission does.
@@ -112,16 +113,21 @@ impl World {
         let (users, now) = (self.users.clone(), self.now);
         self.edit(position, |deploys, map| {
             let update = deploys.interpret(&map.metadata, &with_text(map, text), "helm");
-            let (mut deploy, _) = deploys.prepare(&update.expect("a deploy"), None, now);
-            Users::of(&map.name_any(), &users).note_templates(&mut deploy);
-            deploys.pending = Some(deploy);
+            let (deploy, _) = deploys.prepare(&update.expect("a deploy"), None, now);
+            let templates = Users::of(&map.name_any(), &users).templates(&deploy.copy_id);
+            deploys.on(Event::Postponed(deploy, templates));
         });
     }
 
     /// Gives `text` to all pods, as the rollout does.
     fn project(&mut self, text: &'static str) {
         self.published = text;
-        self.edit(0, |deploys, map| deploys.follow(&with_text(map, text), content(text)));
+        self.edit(0, |deploys, map| {
+            deploys.on(Event::Projected {
+                map: &with_text(map, text),
+                permanent: content(text),
+            });
+        });
     }
 
     fn fail(&mut self) {
@@ -145,16 +151,21 @@ impl World {
     }
 
     fn copy(&self) -> ConfigMap {
-        let pending = Deploys::read(&self.maps[0]).pending.expect("a pending deploy");
-        build_copy(&self.maps[0], &copy_name(&self.maps[0], &pending))
+        let name = Deploys::find_pending(&self.maps[0])
+            .expect("a pending deploy")
+            .copy_name("shop");
+        plan_deploy_copy(&self.maps[0], &name, None).into_map().expect("a copy")
     }
 
     fn observe(&self, map: &ConfigMap) -> ObservedMap {
+        let projection = json!({"configMapName": map.name_any(), "format": "keys", "acceptDeploys": true});
+        let owner = json!({"metadata": {"name": "shop"},
+            "spec": {"clusterRef": {"name": "demo"}, "path": "/shop", "projections": [projection]}});
         ObservedMap {
             map: map.clone(),
             deploys: Deploys::read(map),
             backup: Backup::default(),
-            accepts_deploys: true,
+            standing: Standing::of(&serde_json::from_value(owner).expect("a namespace"), map),
             store: self.progress.clone().map(|progress| Store {
                 is_busy: progress == DeployProgress::RollingOut,
                 is_blocked: false,
@@ -180,11 +191,11 @@ impl World {
                 Some(NodeRequest::Stage(_)) => requests.push("stage"),
                 Some(NodeRequest::Record(_)) => requests.push("record"),
                 Some(NodeRequest::Withdraw(_)) => {
-                    planned.deploys.staged = None;
+                    planned.deploys.on(Event::Withdrawn);
                     requests.push("withdraw");
                 }
             }
-            store(&mut planned.deploys, map);
+            planned.deploys.store(map);
         }
         requests.join(" ")
     }
@@ -219,7 +230,7 @@ fn delivered_deploy_is_not_recorded_again_and_its_rollback_needs_no_canary() {
     world.deploy(0, "old");
     world.reconcile_after(10);
     world.assert_step("record", "old", Some(RollingOut));
-    assert_eq!(world.plans[0].deploys.applied, None, "the pods must restart again");
+    assert_eq!(world.plans[0].deploys.applied(), None, "the pods must restart again");
 }
 
 #[test]
@@ -230,7 +241,7 @@ fn template_that_arrives_during_the_canary_withdraws_it() {
     assert_eq!(text_of(&world.copy()), "new");
     world.set_updated_pods(2);
     world.assert_step("record", "new", Some(Unrecorded));
-    assert!(world.plans[0].deploys.applied.is_some(), "nothing must restart");
+    assert!(world.plans[0].deploys.applied().is_some(), "nothing must restart");
     world.project("new");
     world.assert_step("", "new", None);
 }
@@ -296,8 +307,8 @@ fn deploy_follows_a_sibling_that_has_changed_at_once() {
     let mut world = World::new(&["shop", "env"]);
     world.deploy(1, "new");
     world.edit(1, |deploys, _| {
-        let pending = deploys.pending.take().expect("a pending deploy");
-        deploys.let_through(pending);
+        let pending = deploys.pending().cloned().expect("a pending deploy");
+        deploys.on(Event::LetThrough(pending));
     });
     world.assert_step("record record", "new", Some(Unrecorded));
     assert!(world.plans[0].skipped_canary.is_some());

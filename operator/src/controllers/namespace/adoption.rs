@@ -5,11 +5,11 @@
 
 use confman_crds::{ConfigNamespace, DELIVERED, DeployState, DeployStatus};
 use confman_translate::adoption::deploy_status;
+use confman_translate::config_map::standing::Standing;
 use confman_translate::text::{escape_unprintable, truncate};
 use kube::ResourceExt as _;
 
 use super::inventory::Inventory;
-use crate::controllers::config_map::adopted::is_adopted_by;
 use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::EventSpec;
@@ -52,7 +52,7 @@ pub(super) fn describe(object: &ConfigNamespace, is_spec_in_effect: bool, invent
         let mut metadata = inventory.metadata.get(name).cloned().unwrap_or_default();
         metadata.name = Some(name.clone());
         metadata.namespace = object.namespace();
-        if is_adopted_by(object, &metadata) {
+        if Standing::of_metadata(object, &metadata).is_adopted() {
             adoptions.config_maps.push(name.clone());
             adoptions.deploys.extend(deploy_status(&metadata));
         }

@@ -14,7 +14,7 @@ use kube::api::{DynamicObject, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::{Resource as _, ResourceExt as _};
 use serde_json::json;
 
-use crate::controllers::config_map::classify_denial;
+use crate::config_map::classify_denial;
 use crate::error::Error;
 use crate::names::{ClusterNames, FIELD_MANAGER, SHARED_CA_CONFIG_MAP, is_valid_object_name};
 use crate::node_client::clients::CA_ENTRY;

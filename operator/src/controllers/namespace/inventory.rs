@@ -5,15 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::client::OperatorClient;
 use confman_api::projection::StoreHistory;
-use confman_crds::{ConfigNamespace, HeldConfigMap, PROJECTION_OWNER_ANNOTATION};
+use confman_crds::{ConfigNamespace, HeldConfigMap};
+use confman_translate::config_map::owner_name;
+use confman_translate::config_map::standing::Standing;
 use confman_translate::rollout::resolve_stages;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
 use super::model::{ClusterView, Observed};
-use crate::controllers::config_map::first_values::was_written;
-use crate::controllers::config_map::{self, hold, source};
+use crate::config_map::first_values::was_written;
+use crate::config_map::{self, hold, source};
 use crate::error::{Error, is_forbidden};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
@@ -55,7 +57,7 @@ pub(super) async fn observe(
     for name in config_map_names(object) {
         let mut is_written = was_written(object, &name);
         if let Some(map) = read_metadata(object, &name, context).await? {
-            is_written |= hold::was_projected(object, &map);
+            is_written |= Standing::of_metadata(object, &map).was_projected;
             let is_suspect = earlier.is_none_or(|store| hold::is_foreign(object, &map, store));
             suspects.extend(is_suspect.then(|| map.clone()));
             inventory.metadata.insert(name.clone(), map);
@@ -101,12 +103,7 @@ async fn read_metadata(object: &ConfigNamespace, name: &str, context: &Context) 
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     match api.get_metadata_opt(name).await {
         // Only a full read tells whether that owner is gone.
-        Ok(Some(found))
-            if found
-                .annotations()
-                .get(PROJECTION_OWNER_ANNOTATION)
-                .is_some_and(|owner| *owner != object.name_any()) =>
-        {
+        Ok(Some(found)) if owner_name(&found.metadata).is_some_and(|owner| owner != object.name_any()) => {
             Ok(config_map::read(object, name, context).await?.map(|map| map.metadata))
         }
         Ok(found) => Ok(found.map(|found| found.metadata)),

@@ -8,14 +8,15 @@ use confman_api::client::OperatorClient;
 use confman_api::projection::OmittedKey;
 use confman_api::safeguards::Safeguards;
 use confman_crds::{ConfigNamespace, Projection as Spec};
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::config_map::standing::accepted_projections;
 use confman_translate::reader_rollout::has_restart_stage;
 use confman_translate::rollout::resolve_stages;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 
-use crate::canary::copied_values;
-use crate::controllers::config_map::first_values::is_pending;
-use crate::controllers::config_map::{self, is_snapshot_name, source, sync};
+use crate::config_map::first_values::is_pending;
+use crate::config_map::{self, source, sync};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::legacy_rollouts;
@@ -90,10 +91,6 @@ fn with_accepted_spec(object: &ConfigNamespace) -> Box<ConfigNamespace> {
     accepted_object
 }
 
-fn accepted_projections(object: &ConfigNamespace) -> &[Spec] {
-    object.status.as_ref().map_or(&[], |status| &status.projections)
-}
-
 async fn write_projections(
     object: &ConfigNamespace,
     synced: &mut SyncedConfigMaps,
@@ -141,10 +138,10 @@ async fn write_projections(
         let is_unused = |name: &str| {
             let is_copy = desired_names
                 .iter()
-                .any(|desired| copied_values(desired, name).is_some());
+                .any(|desired| CopyKind::Canary.is_copy(desired, name));
             !is_copy
                 && !desired_names.contains(name)
-                && !with_rollout().any(|it| is_snapshot_name(&it.config_map_name, name))
+                && !with_rollout().any(|it| CopyKind::Snapshot.is_copy(&it.config_map_name, name))
         };
         if may_have_unused(object, synced, is_unused, context) {
             config_map::delete_unused(object, is_unused, context).await?;

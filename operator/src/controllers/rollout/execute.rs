@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::controllers::config_map::plan::ConfigMapWrite;
 use confman_api::digest::Digest;
 use confman_api::ids::RequestId;
 use confman_api::projection::FailedRollout;
@@ -11,6 +10,7 @@ use confman_crds::{
     ROLLOUT_RESTART_ANNOTATION, ROLLOUT_RETRY_ANNOTATION, ReaderProgress, RolloutStatus, WatchProgress, WorkloadKind,
     WorkloadRef,
 };
+use confman_translate::config_map::copies::CopyKind;
 use confman_translate::rollout::resolve_stages;
 use confman_translate::text::truncate;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
@@ -25,8 +25,8 @@ use super::plan::config_maps::record_blocked;
 use super::plan::{blame, health};
 use super::status::RolloutProgress;
 use super::status::events;
-use crate::canary::copied_values;
-use crate::controllers::config_map::{self, is_snapshot_name};
+use crate::config_map;
+use crate::config_map::plan::ConfigMapWrite;
 use crate::error::{Error, is_rbac_denial};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::{Context, EVICT_ROLE, EventSpec, ROLLOUT_ROLE, role_binding_command};
@@ -54,7 +54,11 @@ pub(super) async fn delete_unused(
     }
     // Also delete older snapshots, which are left behind if the operator stops after storing the status but before this
     // cleanup.
-    let is_stale = |name: &str| before.iter().any(|it| is_snapshot_name(&it.config_map_name, name));
+    let is_stale = |name: &str| {
+        before
+            .iter()
+            .any(|it| CopyKind::Snapshot.is_copy(&it.config_map_name, name))
+    };
     let is_unused = |name: &str| !in_use.contains(name) && (previous.contains(name) || is_stale(name));
     config_map::delete_unused(owner.object, is_unused, owner.context).await
 }
@@ -129,7 +133,9 @@ async fn write_config_map(
 ) -> Result<bool, Error> {
     let name = match &write {
         ConfigMapWrite::UpToDate => return Ok(false),
-        ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map) => map.name_any(),
+        ConfigMapWrite::Create(map) | ConfigMapWrite::Replace { map, .. } | ConfigMapWrite::Recreate(map) => {
+            map.name_any()
+        }
     };
     let Err(error) = config_map::write(owner.object, write, owner.context).await else {
         return Ok(true);
@@ -139,7 +145,7 @@ async fn write_config_map(
         mirror
             .stages
             .iter()
-            .any(|stage| stage.config_map_name == name || copied_values(&stage.config_map_name, &name).is_some())
+            .any(|stage| stage.config_map_name == name || CopyKind::Canary.is_copy(&stage.config_map_name, &name))
     }) {
         record_blocked(mirror, cause);
     }

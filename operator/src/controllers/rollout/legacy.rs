@@ -34,7 +34,7 @@ use super::model::facts::{STALLED_POLL_INTERVAL, Step};
 use super::observe::RolloutOwner;
 use super::plan::config_maps::record_blocked;
 use super::status::RolloutProgress;
-use crate::controllers::config_map::{self, source};
+use crate::config_map::{self, source};
 use crate::error::Error;
 use crate::names::cluster_version;
 use crate::node_client::command_result::{CommandResult, classify_response};

@@ -14,21 +14,23 @@ use confman_api::safeguards::RolloutPlan;
 use confman_crds::{
     CANARY_LABEL, ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef,
 };
+use confman_translate::config_map::copies::CopyKind;
 use confman_translate::reader_rollout::has_restart_stage;
+use confman_translate::users;
 use futures::future::join_all;
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
-use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
+use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 
 use super::model::facts::{Actions, Facts, MissingFacts, PodState, Workload};
 use super::model::groups;
 use super::model::observed::{Canary, Observed, PodAdmission, StagedProjection, is_running, unfailed_changes};
 use super::resting::{Source, Versions};
-use crate::controllers::config_map::content::with_unrecorded_deploys;
-use crate::controllers::config_map::first_values::{FirstValues, awaiting};
-use crate::controllers::config_map::{self, source};
+use crate::config_map::content::with_unrecorded_deploys;
+use crate::config_map::first_values::{FirstValues, awaiting};
+use crate::config_map::{self, source};
 use crate::controllers::delivery;
 use crate::error::{Error, is_forbidden};
 use crate::rollout_phase::saturating_i64;
@@ -157,7 +159,7 @@ impl<'a> RolloutOwner<'a> {
         let mut names = self.context.projections.owned_names(self.object).unwrap_or_default();
         names.retain(|name| {
             let mut projections = self.object.spec.projections.iter();
-            projections.any(|it| crate::canary::copied_values(&it.config_map_name, name).is_some())
+            projections.any(|it| CopyKind::Canary.is_copy(&it.config_map_name, name))
         });
         names.extend(stored.rollout.iter().flat_map(|own| &own.copies).cloned());
         names.sort();
@@ -340,54 +342,19 @@ impl<'a> RolloutOwner<'a> {
 
     async fn get_workload(&self, name: &WorkloadRef) -> kube::Result<Option<Workload>> {
         let (context, namespace) = (self.context, &self.namespace());
-        Ok(match name.kind {
-            WorkloadKind::Deployment => {
-                let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
-                self.versions
-                    .record(Source::Workloads(name.kind), &name.name, found.as_ref());
-                found.map(workload::from_deployment)
-            }
-            WorkloadKind::StatefulSet => {
-                // Check that the rollout role is bound in this namespace by reading a `Deployment`. Reading the
-                // `StatefulSet` would not show that, since the operator may read those everywhere.
-                let deployments = context.namespaced_api::<Deployment>(namespace);
-                deployments.get_metadata_opt(&name.name).await?;
-                let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
-                self.versions
-                    .record(Source::Workloads(name.kind), &name.name, found.as_ref());
-                found.map(workload::from_stateful_set)
-            }
-            WorkloadKind::DaemonSet => {
-                let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
-                self.versions
-                    .record(Source::Workloads(name.kind), &name.name, found.as_ref());
-                found.map(workload::from_daemon_set)
-            }
-            WorkloadKind::Rollout => Box::pin(self.get_argo_rollout(&name.name)).await?,
-        })
-    }
-
-    async fn get_argo_rollout(&self, name: &str) -> kube::Result<Option<Workload>> {
-        let namespace = self.namespace();
-        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", "Rollout"));
-        let api = Api::<DynamicObject>::namespaced_with(self.context.client.clone(), &namespace, &resource);
-        let rollout = match api.get(name).await {
-            // Without the CRD, the response is no Kubernetes status.
-            Err(kube::Error::Api(status)) if status.code == 404 => return Ok(None),
-            found => found?,
-        };
-        let reference = &rollout.data["spec"]["workloadRef"];
-        let is_valid = |name: &&str| {
-            name.bytes()
-                .all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte))
-        };
-        let referenced = match reference["name"].as_str().filter(is_valid) {
-            Some(name) if reference["kind"] == "Deployment" => {
-                self.context.namespaced_api(&namespace).get_opt(name).await?
-            }
-            Some(_) | None => None,
-        };
-        Ok(Some(workload::from_argo_rollout(&rollout, referenced)))
+        if name.kind == WorkloadKind::StatefulSet {
+            // Check that the rollout role is bound in this namespace by reading a `Deployment`. Reading the
+            // `StatefulSet` would not show that, since the operator may read those everywhere.
+            let deployments = context.namespaced_api::<Deployment>(namespace);
+            deployments.get_metadata_opt(&name.name).await?;
+        }
+        let found = Box::pin(users::get_workload(&context.client, namespace, name)).await?;
+        // The version of a `Rollout` does not cover the Deployment that it may refer to.
+        if name.kind != WorkloadKind::Rollout {
+            let object = found.as_ref().map(|found| &found.object);
+            self.versions.record(Source::Workloads(name.kind), &name.name, object);
+        }
+        Ok(found.as_ref().map(workload::describe))
     }
 
     async fn add_pods(&self, name: &WorkloadRef, facts: &mut Facts) -> Result<(), Error> {

@@ -1,10 +1,10 @@
 //! The channels through which background tasks trigger reconciles in each controller.
 
 use confman_crds::ConfigNamespace;
+use confman_translate::config_map::standing::has_deployer;
 use futures::channel::mpsc::UnboundedSender;
 use kube::runtime::reflector::ObjectRef;
 
-use crate::deploy::has_deployer;
 use crate::rollout_phase::has_rollouts;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;

@@ -1,18 +1,21 @@
 //! Checks that the workloads of each rollout and watch exist and get the values, and that those which are restarted have
 //! opted in, use their stage's `ConfigMap` and can have a canary.
 
-use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind, WorkloadRef};
-use confman_translate::pod_template;
+use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, WorkloadRef};
+use confman_translate::config_map::canary::Surroundings;
+use confman_translate::config_map::standing::accepted_projections;
 use confman_translate::rollout::resolve_stages;
+use confman_translate::workload::resource;
+use confman_translate::{pod_template, users};
+use kube::ResourceExt as _;
 use kube::api::DynamicObject;
-use kube::{Api, ResourceExt as _};
 
 use super::finding::Finding;
 use crate::client::connection::Connection;
 use crate::command::onboard::label_command;
 use crate::failure::kube_failure;
 use crate::objects::canary_limits;
-use crate::objects::workloads::{inline_template, is_uninstalled, referenced_deployment, resource};
+use crate::objects::workloads::is_uninstalled;
 use crate::output::suggestion::shell_quote;
 
 const CHECK_NAME: &str = "workloads";
@@ -89,6 +92,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
         ));
     }
     findings.extend(limits);
+    findings.extend(Box::pin(check_deploys(connection, objects)).await);
     findings
 }
 
@@ -96,17 +100,39 @@ async fn get(connection: &Connection, workload: &WorkloadRef) -> kube::Result<Op
     if is_uninstalled(&connection.client, &resource(workload.kind)).await {
         return Ok(None);
     }
-    let api = |kind: WorkloadKind| {
-        Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource(kind))
-    };
-    let Some(mut found) = api(workload.kind).get_opt(&workload.name).await? else {
-        return Ok(None);
-    };
-    if let Some(name) = referenced_deployment(&found) {
-        let deployment = api(WorkloadKind::Deployment).get(name).await?;
-        inline_template(&mut found, &deployment);
+    let found = users::get_workload(&connection.client, &connection.namespace, workload).await?;
+    Ok(found.filter(|found| !found.lacks_template()).map(|found| found.object))
+}
+
+/// Asks, as admission would, whether the next deploy of each `ConfigMap` gets a canary. Other checks cover the operator and the
+/// namespace label, and report what the user may not read.
+async fn check_deploys(connection: &Connection, objects: &[ConfigNamespace]) -> Vec<Finding> {
+    let mut deployed = Vec::new();
+    for object in objects.iter().filter(|object| object.spec.rollout.is_some()) {
+        let accepting = accepted_projections(object)
+            .iter()
+            .filter(|it| it.accept_deploys == Some(true));
+        deployed.extend(accepting.map(|projection| (object, &projection.config_map_name)));
     }
-    Ok(Some(found))
+    if deployed.is_empty() {
+        return Vec::new();
+    }
+    let Ok(users) = users::list(&connection.client, &connection.namespace).await else {
+        return Vec::new();
+    };
+    let surroundings = Surroundings {
+        users,
+        is_operator_running: true,
+        has_canary_label: true,
+    };
+    let findings = deployed.into_iter().filter_map(|(object, name)| {
+        let cause = surroundings.find_obstacle(object, name)?;
+        Some(Finding::warning(
+            "canary",
+            format!("a deploy of ConfigMap {name} gets no canary: {cause}"),
+        ))
+    });
+    findings.collect()
 }
 
 /// The operator's verdict can be two minutes late, so the pod template is checked too, if it could be read.
@@ -234,7 +260,7 @@ mod tests {
             "spec": {"clusterRef": {"name": "demo"}, "path": "/shop"}});
         let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
         let workload = WorkloadRef {
-            kind: WorkloadKind::Deployment,
+            kind: confman_crds::WorkloadKind::Deployment,
             name: "web".to_owned(),
         };
         assert!(check_connection(&object, &workload, None).is_none());

@@ -10,6 +10,8 @@ use confman_crds::{
 };
 use confman_formats::write::to_flat_text;
 use confman_translate::adoption;
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::workload::Origin;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
@@ -17,7 +19,7 @@ use kube::api::DynamicObject;
 use super::observe::{State, Team};
 use super::plan;
 use crate::client::nodes::parse_value;
-use crate::command::onboard::{is_applied_by_argo_cd, is_applied_by_gitops, is_deploy_copy_name};
+use crate::command::onboard::{is_applied_by_argo_cd, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::conditions::find_true;
 use crate::objects::delegation::is_within;
@@ -243,7 +245,7 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
 
 fn used_copy_warning(team: &Team, state: &State, name: &str) -> String {
     let delete = format!("kubectl -n {} delete configmap {name}", team.namespace);
-    if !is_deploy_copy_name(name) {
+    if CopyKind::of(name) != Some(CopyKind::Deploy) {
         return format!(
             "the canary's copy {name} stays, because a pod refers to it. Once that pod is replaced, run:\n  {delete}"
         );
@@ -258,24 +260,12 @@ fn used_copy_warning(team: &Team, state: &State, name: &str) -> String {
 }
 
 fn restart_command(namespace: &str, pod: &DynamicObject) -> String {
-    let owner = pod.owner_references().iter().find(|it| it.controller == Some(true));
-    let (kind, name) = owner.map_or(("", ""), |it| (it.kind.as_str(), it.name.as_str()));
-    let without_hash = |label: &str| name.strip_suffix(pod.labels().get(label)?.as_str())?.strip_suffix('-');
-    if let Some(deployment) = without_hash("pod-template-hash") {
-        format!(
-            "kubectl -n {namespace} rollout restart deployment/{}",
-            shell_quote(deployment)
-        )
-    } else if let Some(rollout) = without_hash("rollouts-pod-template-hash") {
-        format!("kubectl argo rollouts -n {namespace} restart {}", shell_quote(rollout))
-    } else if matches!(kind, "StatefulSet" | "DaemonSet") {
-        format!(
-            "kubectl -n {namespace} rollout restart {}/{}",
-            kind.to_lowercase(),
-            shell_quote(name)
-        )
-    } else {
-        format!("# let pod {} end, or replace it", pod.name_any())
+    match Origin::of(&pod.metadata).map(|origin| (origin.kind, shell_quote(origin.name))) {
+        Some(("Rollout", name)) => format!("kubectl argo rollouts -n {namespace} restart {name}"),
+        Some((kind @ ("Deployment" | "StatefulSet" | "DaemonSet"), name)) => {
+            format!("kubectl -n {namespace} rollout restart {}/{name}", kind.to_lowercase())
+        }
+        Some(_) | None => format!("# let pod {} end, or replace it", pod.name_any()),
     }
 }
 

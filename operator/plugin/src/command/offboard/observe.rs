@@ -11,6 +11,7 @@ use confman_crds::{
     CA_CLUSTER_ANNOTATION, CANARY_LABEL, ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster,
     PROJECTION_DIGEST_ANNOTATION, PROJECTION_OWNER_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION,
 };
+use confman_translate::config_map::copies::CopyKind;
 use confman_translate::{adoption, users};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
@@ -21,15 +22,11 @@ use crate::change::view::EffectiveView;
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
-use crate::command::onboard::{
-    approver_role_name, config_map_role_name, find_role, is_backup_name, is_deploy_copy_name,
-};
+use crate::command::onboard::{approver_role_name, config_map_role_name, find_role};
 use crate::failure::{Failure, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::workloads;
 use crate::output::suggestion::shell_quote;
-
-const HASH_CHARS: usize = 12;
 
 /// The facts that stay the same during a run, also once the `ConfigNamespace` is gone.
 pub(super) struct Team {
@@ -138,16 +135,15 @@ impl State {
 
     pub(super) fn add_config_map(&mut self, map: ConfigMap) {
         let name = map.name_any();
-        let hash = name.rsplit_once("-canary-").map_or("", |(_, hash)| hash);
-        let has_hash = hash.len() == HASH_CHARS && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let kind = CopyKind::of(&name);
         let mut projections = self.config_namespace.iter().flat_map(|object| &object.spec.projections);
         let is_projection = projections.any(|projection| projection.config_map_name == name);
         let is_of_team = is_projection || adoption::is_adopted(&map.metadata);
         let has_values = map.annotations().contains_key(PROJECTION_DIGEST_ANNOTATION)
             || adoption::consents_to(&map.metadata).is_some();
-        if !is_of_team && (has_hash || is_deploy_copy_name(&name)) {
+        if !is_of_team && matches!(kind, Some(CopyKind::Canary | CopyKind::Deploy)) {
             self.copies.push(map);
-        } else if !is_of_team && is_backup_name(&name) && !has_values {
+        } else if !is_of_team && kind == Some(CopyKind::Backup) && !has_values {
             self.backups.push(map);
         } else {
             self.config_maps.push(map);
@@ -235,8 +231,7 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
 
 /// Returns the name of the `ConfigNamespace` to which `map` belongs.
 fn owner_of(map: &ConfigMap) -> Option<&str> {
-    let name = map.name_any();
-    if (is_backup_name(&name) || is_deploy_copy_name(&name))
+    if matches!(CopyKind::of(&map.name_any()), Some(CopyKind::Backup | CopyKind::Deploy))
         && let Some(owner) = map.owner_references().iter().find(|it| it.kind == "ConfigNamespace")
     {
         return Some(&owner.name);

@@ -56,10 +56,11 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
             }
             match step {
                 Step::Done
-                    if let Some(why) = protection::unsettled(input, &state, &plan)
+                    if let Some(why) = protection::find_no_canary(input, &state, &plan)
+                        && why.is_transient()
                         && done_at.get_or_insert_with(Instant::now).elapsed() < input.args.wait.timeout =>
                 {
-                    message = why;
+                    message = format!("a deploy gets no canary while {why}");
                 }
                 Step::Done => {
                     let text = done_message(input, &state, &plan, has_written, replaced.as_ref());

@@ -6,20 +6,19 @@ use std::collections::BTreeSet;
 use confman_crds::WorkloadKind;
 use confman_translate::cluster_roles::REVIEWER_ROLE;
 use confman_translate::pod_template;
+use confman_translate::workload::{KINDS, resource};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::rbac::v1::{PolicyRule, Role};
 use kube::api::ApiResource;
 
 use super::admin_bindings::{AdminBinding, approver_role_name, people, root_admin_binding_name, root_admin_bindings};
 use super::bindings;
-use super::consumers::WORKLOAD_KINDS;
 use super::input::Input;
 use super::observe::{State, find_role};
 use super::plan::Plan;
 use super::write::{Write, manifest};
 use crate::client::connection::Connection;
 use crate::failure::Failure;
-use crate::objects::workloads::resource;
 use crate::rbac::TEAM_ROLES;
 
 /// Adds the root admins' bindings to the manifests of a team that has no reviewers of its own.
@@ -75,9 +74,7 @@ fn read_rules(input: &Input, state: &State, plan: &Plan) -> Vec<PolicyRule> {
     let (Some(wanted), Some(workload)) = (input.args.workload(), &plan.workload) else {
         return Vec::new();
     };
-    let kinds = WORKLOAD_KINDS
-        .into_iter()
-        .filter(|kind| wanted.covers(*kind, input.args.adopt));
+    let kinds = KINDS.into_iter().filter(|kind| wanted.covers(*kind, input.args.adopt));
     let mut rules: Vec<_> = kinds
         .map(|kind| rule("get", resource(kind), Some(vec![wanted.name.clone()])))
         .collect();

@@ -1,6 +1,5 @@
 //! Finds all that uses a `ConfigMap`, and says what an onboarding means for it.
 
-use confman_crds::WorkloadKind;
 use confman_translate::pod_template;
 use confman_translate::users::{self, User};
 use kube::ResourceExt as _;
@@ -8,15 +7,8 @@ use kube::ResourceExt as _;
 use super::workload::Workload;
 use crate::client::connection::Connection;
 use crate::failure::{Failure, kube_failure};
-use crate::objects::workloads::{inline_template, is_uninstalled, resource};
+use crate::objects::workloads::is_uninstalled;
 use crate::text::comma_separated;
-
-pub(super) const WORKLOAD_KINDS: [WorkloadKind; 4] = [
-    WorkloadKind::Deployment,
-    WorkloadKind::StatefulSet,
-    WorkloadKind::DaemonSet,
-    WorkloadKind::Rollout,
-];
 
 /// The annotations by which Reloader restarts a workload when a `ConfigMap` changes.
 const RELOADER_ANNOTATIONS: [&str; 4] = [
@@ -28,17 +20,6 @@ const RELOADER_ANNOTATIONS: [&str; 4] = [
 
 /// The owners whose Jobs and pods a listed workload stands for.
 const KNOWN_OWNERS: [&str; 5] = ["CronJob", "DaemonSet", "Job", "ReplicaSet", "StatefulSet"];
-
-/// Returns `None` for a kind that no rollout can restart.
-fn to_workload(user: &User) -> Option<Workload> {
-    let kind = WORKLOAD_KINDS
-        .into_iter()
-        .find(|kind| resource(*kind).kind == user.kind)?;
-    Some(Workload {
-        kind,
-        object: user.object.clone(),
-    })
-}
 
 /// The consumers in the team's Kubernetes namespace.
 #[derive(Default)]
@@ -87,8 +68,13 @@ impl Consumers {
         }
     }
 
+    /// Leaves out the Jobs and pods that a workload stands for.
+    pub(super) fn users(&self) -> &[User] {
+        &self.found
+    }
+
     pub(super) fn workloads(&self) -> impl Iterator<Item = Workload> {
-        self.found.iter().filter_map(to_workload)
+        self.found.iter().filter_map(User::to_workload)
     }
 
     pub(super) fn resolve_rollouts(&mut self) {
@@ -98,7 +84,7 @@ impl Consumers {
                 && let Some(deployment) = workloads.iter().find(|it| it.reference() == owner)
             {
                 let mut rollout = workload.clone();
-                inline_template(&mut rollout.object, &deployment.object);
+                rollout.inline_template(&deployment.object);
                 self.rollouts.push(rollout);
             }
         }
@@ -132,7 +118,7 @@ impl Consumers {
                 notes.push(format!("ConfigMap {name} is used by {}", comma_separated(&users)));
             }
             for user in users {
-                match to_workload(user) {
+                match user.to_workload() {
                     Some(workload) => notes.extend(reloader_note(&workload)),
                     None => notes.push(format!(
                         "{user} is in no rollout: its pods get what the ConfigMaps have when they start"
@@ -149,7 +135,10 @@ impl Consumers {
         let mut notes = Vec::new();
         for name in config_maps {
             let mut users = self.users_of(name);
-            users.retain(|user| to_workload(user).is_none_or(|it| it.reference() != workload.reference()));
+            users.retain(|user| {
+                user.to_workload()
+                    .is_none_or(|it| it.reference() != workload.reference())
+            });
             if !users.is_empty() {
                 notes.push(format!(
                     "these keep the old ConfigMap {name}, and get no published value: {}. With --adopt, they follow",

@@ -9,6 +9,7 @@ use super::observe::State;
 use super::plan::Plan;
 use super::progress::Approval;
 use super::protection;
+use super::workload::restart_obstacle;
 use crate::objects::ownership::{enable_review_command, is_review_off, machine_notice};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::text::comma_separated;
@@ -88,9 +89,9 @@ pub(super) fn done_message(
     } else {
         format!("Next, edit ConfigMap {deployed} and apply it as you always do.")
     });
-    if let Some(why) = protection::unsettled(input, state, plan) {
+    if let Some(why) = protection::find_no_canary(input, state, plan) {
         lines.push(format!(
-            "warning: {why}. Check its pods: kubectl -n {} get pods",
+            "warning: a deploy gets no canary: {why}. Check the pods: kubectl -n {} get pods",
             input.namespace
         ));
     } else if protection::tests_deploys(input, state, plan) {
@@ -131,7 +132,7 @@ fn outcome_message(input: &Input, plan: &Plan, has_written: bool, replaced: Opti
         }
         _ => return summary,
     };
-    match workload.restart_obstacle() {
+    match restart_obstacle(workload) {
         None => format!("{summary}{workload} restarts with {change}\n"),
         Some(why) => format!("{summary}{workload} does not restart by itself: {why}.\nIts new pods get {change}\n"),
     }

@@ -12,7 +12,9 @@ use confman_api::principal::Principal;
 use confman_api::projection::formats_label;
 use confman_api::whoami::CredentialKind;
 use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, Projection, PublishRequest, WorkloadKind};
+use confman_translate::config_map::copies::CopyKind;
 use confman_translate::pod_template;
+use confman_translate::workload::{KINDS, resource};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::{self as rbac, RoleBinding};
 use kube::api::{DynamicObject, ListParams};
@@ -21,11 +23,10 @@ use serde_json::Value;
 
 use self::origin::Origin;
 use super::bindings;
-use super::consumers::{Consumers, WORKLOAD_KINDS};
+use super::consumers::Consumers;
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer, WorkloadName, cluster_of, parse_name};
 use super::pod_admission::PodAdmission;
 use super::workload::{self, Workload};
-use super::writers::{is_backup_name, is_deploy_copy_name};
 use crate::change::view::EffectiveView;
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
@@ -35,7 +36,7 @@ use crate::objects::delegation::{self, is_within};
 use crate::objects::installation;
 use crate::objects::json_patch::JsonPatch;
 use crate::objects::ownership::{is_review_off, root_admins};
-use crate::objects::workloads::{is_uninstalled, resource};
+use crate::objects::workloads::is_uninstalled;
 use crate::output::print_notice;
 use crate::output::suggestion::shell_quote;
 
@@ -83,7 +84,7 @@ impl State {
         {
             return Ok(Some(rollout));
         }
-        if named.spec()["workloadRef"].is_object() {
+        if named.lacks_template() {
             return Err(FailureKind::NotFound.with_message(format!(
                 "the workloadRef of {named} names no Deployment that you can list.\nCorrect it, or give the Rollout a \
                  template"
@@ -385,7 +386,7 @@ async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut S
     if state.projection(&input.projection_name()).is_some() {
         for map in connection.list::<ConfigMap>().await? {
             let name = map.name_any();
-            if !is_deploy_copy_name(&name) && !is_backup_name(&name) {
+            if !matches!(CopyKind::of(&name), Some(CopyKind::Deploy | CopyKind::Backup)) {
                 state.config_maps.insert(name, map);
             }
         }
@@ -399,7 +400,7 @@ async fn find_workloads(
     adopts: bool,
 ) -> Result<Vec<Workload>, Failure> {
     let mut found = Vec::<Workload>::new();
-    for kind in WORKLOAD_KINDS {
+    for kind in KINDS {
         let resource = resource(kind);
         if is_uninstalled(&connection.client, &resource).await {
             continue;

@@ -15,7 +15,7 @@ use super::observe::State;
 use super::plan::Plan;
 use super::sources::{self, Sources, is_own_projection};
 use super::undo;
-use super::workload::Workload;
+use super::workload::{Workload, adoption_advice};
 use super::write::{Write, manifest};
 use super::{adopt, bindings, config_namespace, config_set, extra_keys, reader, restarts, switch};
 use crate::failure::{Failure, FailureKind};
@@ -86,7 +86,7 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     plan.awaited_keys = sources.keys_missing_from(projected);
     plan.sources = sources.names();
     if !plan.sources.is_empty() {
-        plan.notes.extend(workload.adoption_advice());
+        plan.notes.extend(adoption_advice(workload));
         plan.notes
             .extend(state.consumers.notes_for_move(workload, &plan.sources));
     }

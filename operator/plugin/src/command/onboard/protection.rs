@@ -1,13 +1,12 @@
-//! Tells whether the next change would get its canary. For a deploy, these are the conditions that admission checks.
+//! Tells whether the next change would get its canary. For a deploy, it asks the function that admission asks.
 
-use confman_crds::WorkloadKind;
-use kube::ResourceExt as _;
+use confman_translate::config_map::canary::{NoCanary, Surroundings, is_set_up};
 
 use super::canary;
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
-use super::workload::Workload;
+use super::workload::{Workload, restart_obstacle};
 use crate::governance::Governed as _;
 
 /// Returns what has yet to happen. What waiting cannot change, such as a workload without replicas, has a note instead.
@@ -24,24 +23,21 @@ pub(super) fn obstacle(input: &Input, state: &State, plan: &Plan) -> Option<Stri
         return Some(format!("the operator has yet to adopt ConfigMap {name}"));
     }
     let workload = plan.workload.as_ref().filter(|_| tests_deploys(input, state, plan))?;
-    let is_watched = status.watch_progress.as_ref().is_some_and(|progress| {
-        let mut watched = progress.workloads.iter().filter(|it| it.restart.is_some());
-        progress.rollout.as_ref().is_some_and(|it| it.had_pod_admission)
-            && watched.any(|it| it.kind == workload.kind && it.name == workload.object.name_any())
-    });
-    (!is_watched || status.connection.is_none())
+    (!is_set_up(object, workload) || status.connection.is_none())
         .then(|| format!("the operator has yet to set up the canary of {workload}"))
 }
 
-/// Returns why the pods rule out a canary for now. They may never settle, as when they were crashing already.
-pub(super) fn unsettled(input: &Input, state: &State, plan: &Plan) -> Option<String> {
-    let workload = plan
-        .workload
-        .as_ref()
-        .filter(|_| input.is_unreviewed && tests_deploys(input, state, plan))?;
-    let deployed = plan.deployed_maps();
-    let sharers = state.consumers.sharers(workload, &deployed);
-    sharers.iter().chain([workload]).find_map(unsettled_pods)
+/// Returns why a deploy gets no canary although that is set up. The pods may never settle, as when they were crashing already.
+pub(super) fn find_no_canary(input: &Input, state: &State, plan: &Plan) -> Option<NoCanary> {
+    let object = state.config_namespace.as_ref();
+    let object = object.filter(|_| input.is_unreviewed && tests_deploys(input, state, plan))?;
+    let surroundings = Surroundings {
+        users: state.consumers.users().to_vec(),
+        is_operator_running: true,
+        has_canary_label: state.pod_admission.is_labelled,
+    };
+    let mut deployed = plan.deployed_maps().into_iter();
+    deployed.find_map(|name| surroundings.find_obstacle(object, &name))
 }
 
 /// Whether deploys get a canary once there is no `obstacle`.
@@ -54,21 +50,5 @@ pub(super) fn tests_deploys(input: &Input, state: &State, plan: &Plan) -> bool {
 }
 
 fn can_restart(workload: &Workload) -> bool {
-    workload.spec()["replicas"] != 0
-        && workload.object.data["status"]["desiredNumberScheduled"] != 0
-        && workload.restart_obstacle().is_none()
-}
-
-fn unsettled_pods(workload: &Workload) -> Option<String> {
-    let fields = if workload.kind == WorkloadKind::DaemonSet {
-        ["currentNumberScheduled", "updatedNumberScheduled", "numberReady"]
-    } else {
-        ["replicas", "updatedReplicas", "readyReplicas"]
-    };
-    let [all, updated, ready] = fields.map(|field| workload.object.data["status"][field].as_i64().unwrap_or_default());
-    let observed = &workload.object.data["status"]["observedGeneration"];
-    let is_observed =
-        observed.as_i64().or_else(|| observed.as_str()?.parse().ok()) >= workload.object.metadata.generation;
-    (can_restart(workload) && (ready == 0 || !is_observed || updated < all))
-        .then(|| format!("a deploy gets no canary until {workload} has a ready pod and no old ones"))
+    workload.replicas().desired > 0 && restart_obstacle(workload).is_none()
 }

@@ -9,7 +9,7 @@ use super::input::{Input, TokenIssuer};
 use super::observe::State;
 use super::reader_template::{self, AUDIENCE};
 use super::switch;
-use super::workload::Workload;
+use super::workload::{Workload, gitops_note, to_patch};
 use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
@@ -55,7 +55,7 @@ pub(super) fn patch(
     if !operations.is_empty() {
         notes.extend(doubt);
         notes.extend(connection.and_then(transport_note));
-        notes.extend(workload.gitops_note());
+        notes.extend(gitops_note(workload));
         notes.extend((account(workload) == DEFAULT_ACCOUNT).then(|| {
             format!(
                 "{workload} runs as the ServiceAccount {DEFAULT_ACCOUNT}, so every pod in {} that names no other can \
@@ -64,7 +64,7 @@ pub(super) fn patch(
             )
         }));
     }
-    Ok(workload.patch(operations).filter(|_| connection.is_some()))
+    Ok(to_patch(workload, operations).filter(|_| connection.is_some()))
 }
 
 /// Returns what the pods still lack, without which they would get 404 or fail to start. `desired` has their role.

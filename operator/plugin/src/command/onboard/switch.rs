@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::input::Input;
 use super::sources::Sources;
-use super::workload::Workload;
+use super::workload::{Workload, gitops_note, to_patch};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::{JsonPatch, add, set_annotation, test};
 use crate::text::comma_separated;
@@ -47,9 +47,9 @@ pub(super) fn patch(
     operations.extend(opt_in(input, workload)?);
     if !operations.is_empty() {
         notes.extend(secrets_note(workload));
-        notes.extend(workload.gitops_note());
+        notes.extend(gitops_note(workload));
     }
-    Ok(workload.patch(operations))
+    Ok(to_patch(workload, operations))
 }
 
 /// Returns the operation that lets the operator restart `workload`; `None` if it may already.

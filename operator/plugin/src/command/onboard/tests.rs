@@ -13,10 +13,11 @@ use confman_api::ids::{NamespacePath, Period};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, WorkloadKind};
 use confman_translate::users::User;
+use confman_translate::workload::KINDS;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::consumers::{Consumers, WORKLOAD_KINDS};
+use super::consumers::Consumers;
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer};
 use super::observe::State;
 use super::plan::Plan;
@@ -120,7 +121,7 @@ impl Objects {
     fn state(&self) -> State {
         let maps = self.all("ConfigMap").into_iter();
         let mut workloads = Vec::new();
-        for kind in WORKLOAD_KINDS {
+        for kind in KINDS {
             let last = self.all(&format!("{kind:?}")).pop();
             workloads.extend(last.map(|object| Workload { kind, object }));
         }

@@ -12,7 +12,7 @@ use confman_crds::ConfigNamespace;
 use super::canary::Canary;
 use super::input::Input;
 use super::observe::{MIN_UNDO_WINDOW, State};
-use super::workload::Workload;
+use super::workload::{Workload, restart_obstacle};
 
 /// `object` is the `ConfigNamespace` before `workload` joins its rollout.
 pub(super) fn choose(
@@ -87,7 +87,7 @@ fn short_window_warning(input: &Input, window: Period) -> Option<String> {
 /// Returns a warning if `workload` has no pods of its own, from which the operator could judge a change, or
 /// does not replace them.
 pub(super) fn unobservable_warning(input: &Input, state: &State, workload: &Workload) -> Option<String> {
-    if let Some(why) = workload.restart_obstacle().filter(|_| input.args.restarts()) {
+    if let Some(why) = restart_obstacle(workload).filter(|_| input.args.restarts()) {
         return Some(format!(
             "every rollout to {workload} blocks until its pods have the change, and none is undone: {why}"
         ));

@@ -1,95 +1,58 @@
-//! The workload that is onboarded. All its kinds have a pod template in the same place, and are held alike.
+//! What only an onboarding asks of a workload, and which one the user means.
 
-use std::fmt;
-
-use confman_crds::{WorkloadKind, WorkloadRef};
+use confman_crds::WorkloadKind;
+pub(super) use confman_translate::workload::Workload;
+use confman_translate::workload::{UpdateBlocker, resource};
 use kube::ResourceExt as _;
-use kube::api::DynamicObject;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::input::WorkloadName;
 use super::write::{INSTANCE_LABEL, is_applied_by_gitops, is_applied_from_manifest};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::JsonPatch;
-use crate::objects::workloads::{referenced_deployment, resource};
 
-#[derive(Clone, Debug)]
-pub(super) struct Workload {
-    pub(super) kind: WorkloadKind,
-    pub(super) object: DynamicObject,
+pub(super) fn to_patch(workload: &Workload, operations: Vec<Value>) -> Option<JsonPatch> {
+    JsonPatch::for_resource(resource(workload.kind), &workload.object, operations)
 }
 
-impl fmt::Display for Workload {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}", self.reference())
+/// Returns why Kubernetes does not replace all pods when the template changes, and what to do about it. A pause is left out,
+/// since it is meant to end.
+pub(super) fn restart_obstacle(workload: &Workload) -> Option<&'static str> {
+    match workload.update_blocker()? {
+        UpdateBlocker::Paused => None,
+        UpdateBlocker::OnDelete => Some("its updateStrategy is OnDelete, so a pod changes only when you delete it"),
+        UpdateBlocker::Partition => {
+            Some("updateStrategy.rollingUpdate.partition keeps some pods as they are until you lower it to 0")
+        }
     }
 }
 
-impl Workload {
-    pub(super) fn reference(&self) -> WorkloadRef {
-        WorkloadRef {
-            kind: self.kind,
-            name: self.object.name_any(),
-        }
-    }
+/// Recommends `--adopt` if any deployer, including kubectl, applies the workload.
+pub(super) fn adoption_advice(workload: &Workload) -> Option<String> {
+    (gitops_note(workload).is_some() || is_applied_from_manifest(&workload.object)).then(|| {
+        format!(
+            "{workload} is deployed from a manifest, so its next deploy fails or brings the old ConfigMaps back. Use \
+             --adopt, which keeps their names and changes no pod template"
+        )
+    })
+}
 
-    /// Returns the Deployment that has the pod template of this `Rollout`.
-    pub(super) fn template_owner(&self) -> Option<WorkloadRef> {
-        Some(WorkloadRef {
-            kind: WorkloadKind::Deployment,
-            name: referenced_deployment(&self.object)?.to_owned(),
-        })
+/// Returns a warning if a tool applies the workload, and would revert a patch.
+pub(super) fn gitops_note(workload: &Workload) -> Option<String> {
+    if is_applied_by_gitops(&workload.object) {
+        return Some(format!(
+            "Helm, Argo CD or Flux applies {workload}, and reverts the switch unless you also make it in the manifest"
+        ));
     }
-
-    pub(super) fn spec(&self) -> &Value {
-        &self.object.data["spec"]
-    }
-
-    pub(super) fn to_json(&self) -> Value {
-        json!(self.object)
-    }
-
-    pub(super) fn patch(&self, operations: Vec<Value>) -> Option<JsonPatch> {
-        JsonPatch::for_resource(resource(self.kind), &self.object, operations)
-    }
-
-    /// Returns why Kubernetes does not replace all pods when the template changes, and what to do about it.
-    pub(super) fn restart_obstacle(&self) -> Option<&'static str> {
-        let strategy = &self.spec()["updateStrategy"];
-        if strategy["type"] == "OnDelete" {
-            return Some("its updateStrategy is OnDelete, so a pod changes only when you delete it");
-        }
-        (strategy["rollingUpdate"]["partition"].as_i64() > Some(0))
-            .then_some("updateStrategy.rollingUpdate.partition keeps some pods as they are until you lower it to 0")
-    }
-
-    /// Recommends `--adopt` if any deployer, including kubectl, applies the workload.
-    pub(super) fn adoption_advice(&self) -> Option<String> {
-        (self.gitops_note().is_some() || is_applied_from_manifest(&self.object)).then(|| {
-            format!(
-                "{self} is deployed from a manifest, so its next deploy fails or brings the old ConfigMaps back. Use \
-                 --adopt, which keeps their names and changes no pod template"
-            )
-        })
-    }
-
-    /// Returns a warning if a tool applies the workload, and would revert a patch.
-    pub(super) fn gitops_note(&self) -> Option<String> {
-        if is_applied_by_gitops(&self.object) {
-            return Some(format!(
-                "Helm, Argo CD or Flux applies {self}, and reverts the switch unless you also make it in the manifest"
-            ));
-        }
-        // Argo CD labels only the workload, whereas a chart gives its pods the same label.
-        let instance = self.object.labels().get(INSTANCE_LABEL)?;
-        let of_pods = self.spec()["template"]["metadata"]["labels"][INSTANCE_LABEL].as_str();
-        (of_pods != Some(instance.as_str())).then(|| {
-            format!(
-                "the label {INSTANCE_LABEL} suggests that the Argo CD application {instance} applies {self}. If so, it \
-                 reverts the switch unless you also make it in the manifest"
-            )
-        })
-    }
+    // Argo CD labels only the workload, whereas a chart gives its pods the same label.
+    let instance = workload.object.labels().get(INSTANCE_LABEL)?;
+    let of_pods = workload.spec()["template"]["metadata"]["labels"][INSTANCE_LABEL].as_str();
+    (of_pods != Some(instance.as_str())).then(|| {
+        format!(
+            "the label {INSTANCE_LABEL} suggests that the Argo CD application {instance} applies {workload}. If so, it \
+             reverts the switch unless you also make it in the manifest"
+        )
+    })
 }
 
 /// Returns the one that `wanted` means among `found`, the workloads of any kind with that name.

@@ -2,6 +2,7 @@
 //! the team's manifest whether or not that has some of it already.
 
 use confman_crds::{RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind};
+use confman_translate::workload::resource;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
@@ -10,7 +11,6 @@ use super::observe::State;
 use super::plan::Plan;
 use super::reader_template::{VARIABLES, VOLUME, items};
 use super::workload::Workload;
-use crate::objects::workloads::resource;
 
 /// Returns the patches of the plan's workload, and of all others that opt in to the team's rollout.
 pub(super) fn for_team(input: &Input, state: &State, plan: &Plan) -> Vec<Value> {

@@ -1,6 +1,5 @@
-//! Tells who writes a `ConfigMap`: a deployer, another controller, or the operator for its own use.
+//! Tells who writes a `ConfigMap`: a deployer, or another controller.
 
-use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::ResourceExt as _;
@@ -76,16 +75,4 @@ fn has_content(entry: &ManagedFieldsEntry) -> bool {
 fn contains_any(manager: &str, parts: &[&str]) -> bool {
     let manager = manager.to_lowercase();
     parts.iter().any(|part| manager.contains(part))
-}
-
-/// Whether `name` is that of the copy that the pods of a deploy get.
-pub(crate) fn is_deploy_copy_name(name: &str) -> bool {
-    name.rsplit_once("-deploy-")
-        .is_some_and(|(original, _)| adoption::is_deploy_copy(original, name))
-}
-
-/// Whether `name` is that of the backup of an adopted `ConfigMap`'s marks.
-pub(crate) fn is_backup_name(name: &str) -> bool {
-    name.rsplit_once('-')
-        .is_some_and(|(original, _)| adoption::backup_name(original) == name)
 }

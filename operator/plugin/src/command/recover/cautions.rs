@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::ConfigKey;
-use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, Projection};
-use confman_translate::adoption;
+use confman_crds::{ConfigNamespace, Projection};
+use confman_translate::config_map::is_edited;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -19,10 +19,6 @@ pub(super) fn hand_edits(maps: &[(&Projection, ConfigMap)]) -> Option<String> {
     let edited = maps.iter().map(|(_, map)| map).filter(|map| is_edited(map));
     let names = comma_separated(edited.map(ConfigMap::name_any));
     (!names.is_empty()).then(|| format!("these ConfigMaps were edited by hand, without review: {names}"))
-}
-
-fn is_edited(map: &ConfigMap) -> bool {
-    map.annotations().get(PROJECTION_DIGEST_ANNOTATION) != Some(&adoption::content_digest(map))
 }
 
 /// Returns when the hold began. It stands for the time of the restore, which the nodes tell only the operator.
@@ -60,7 +56,7 @@ mod tests {
     fn content_that_differs_from_its_digest_was_edited() {
         let digest = Digest::of_canonical(&json!([{"a": "1"}, {"b": "/w=="}]));
         for (text, expected) in [("1", false), ("2", true)] {
-            let map = json!({"metadata": {"annotations": {PROJECTION_DIGEST_ANNOTATION: digest}},
+            let map = json!({"metadata": {"annotations": {confman_crds::PROJECTION_DIGEST_ANNOTATION: digest}},
                 "data": {"a": text}, "binaryData": {"b": "/w=="}});
             assert_eq!(is_edited(&serde_json::from_value(map).expect("a ConfigMap")), expected);
         }

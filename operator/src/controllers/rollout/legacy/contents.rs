@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::projection::Projection as Files;
 use confman_crds::RolloutStatus;
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::text::short_digest;
 
 use super::observed::Observed;
-use crate::controllers::config_map::plan::{self as config_map, ConfigMapWrite, content_digest, to_projection};
-use crate::controllers::config_map::snapshot_name;
+use crate::config_map::plan::{self as config_map, ConfigMapWrite, content_digest, to_projection};
 use crate::controllers::rollout::model::facts::Step;
 use crate::reason::{Cause, Reason};
 
@@ -84,4 +85,9 @@ pub(super) fn plan_config_map_write(
     let mut files = files.clone();
     files.store.clone_from(&observed.live_content.store);
     config_map::plan_write(observed.owner, name, &files, observed.config_maps.get(name))
+}
+
+/// Names the `ConfigMap` that keeps the content with `digest`. The nodes render only the values that are published now.
+pub(super) fn snapshot_name(projection: &str, digest: &str) -> String {
+    CopyKind::Snapshot.name(projection, &short_digest(digest))
 }

@@ -5,7 +5,7 @@ use confman_crds::RolloutStatus;
 use super::events;
 use super::observed::Observed;
 use super::plan::{record_restart, record_undo};
-use crate::controllers::config_map;
+use crate::config_map;
 use crate::controllers::rollout::execute::{delete_pod, restart_denial, set_restart_annotation, undo_request};
 use crate::controllers::rollout::model::facts::Step;
 use crate::controllers::rollout::observe::RolloutOwner;

@@ -10,10 +10,11 @@ use confman_crds::{Projection, RolloutStatus};
 use confman_translate::rollout::Stage;
 
 use super::contents::required_snapshots;
+use super::contents::snapshot_name;
 use super::failed::{self, LeftOut};
 use super::observed::Observed;
-use crate::controllers::config_map::plan::{content_digest, to_projection};
-use crate::controllers::config_map::{self, hold, snapshot_name, source};
+use crate::config_map::plan::{content_digest, to_projection};
+use crate::config_map::{self, hold, source};
 use crate::controllers::rollout::observe::RolloutOwner;
 use crate::error::Error;
 use crate::names::cluster_version;

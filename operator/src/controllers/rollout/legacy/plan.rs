@@ -16,7 +16,7 @@ use super::observed::Observed;
 use super::stage::{self, StageTarget};
 use super::target::{self, last_good_content};
 use super::{contents, failed};
-use crate::controllers::config_map::DENIAL_REASONS;
+use crate::config_map::DENIAL_REASONS;
 use crate::controllers::rollout::model::facts::{Actions, Facts};
 use crate::controllers::rollout::plan::health::{self, HealthSignal};
 use crate::reason::{Cause, Reason};

@@ -18,13 +18,13 @@ use confman_crds::{
     WorkloadStatus,
 };
 use confman_translate::rollout::Stage;
+use confman_translate::text::short_digest;
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
 use super::history::History;
 use super::observed::Observed;
 use super::undos;
-use crate::controllers::config_map::short_digest;
 use crate::controllers::rollout::model::facts::{
     Actions, Facts, Pod, PodState, Step, Workload, parse_time, to_duration,
 };

@@ -14,7 +14,7 @@ use super::contents::plan_config_map_write;
 use super::failed;
 use super::history::{History, MAX_CHANGES, record_indexes};
 use super::observed::Observed;
-use crate::controllers::config_map::plan::{content_digest, to_projection};
+use crate::config_map::plan::{content_digest, to_projection};
 use crate::rollout_phase::{RolloutPhase, last_good_revision, phase, saturating_i64};
 
 /// Returns the status to plan from: the stored one aligned with the spec and the published content, or a new one.

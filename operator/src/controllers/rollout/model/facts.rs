@@ -13,7 +13,7 @@ use confman_api::rollout::RolloutStep;
 use confman_crds::{WorkloadKind, WorkloadRef};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::controllers::config_map::plan::ConfigMapWrite;
+use crate::config_map::plan::ConfigMapWrite;
 use crate::runtime::prometheus::Query;
 
 const SHORT_UID_BYTES: usize = 8;

@@ -7,17 +7,16 @@ use confman_api::projection::{Projection as Files, Publication};
 use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutState};
 use confman_api::safeguards::{DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK, RolloutPlan};
 use confman_crds::{ConfigNamespace, RolloutStatus, WatchProgress, WorkloadRef};
-use confman_translate::adoption;
-use confman_translate::adoption::deploys::{Deploys, Phase};
+use confman_translate::config_map::deploys::{Deploys, Phase};
+use confman_translate::config_map::standing::{Adoption, Standing};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::facts::{Pod, parse_time, to_duration, to_time};
 use super::groups::Group;
-use crate::controllers::config_map::adopted::awaits_adoption;
-use crate::controllers::config_map::first_values::was_written;
-use crate::controllers::config_map::hold;
-use crate::controllers::config_map::plan::content_digest;
+use crate::config_map::first_values::was_written;
+use crate::config_map::hold;
+use crate::config_map::plan::content_digest;
 use crate::controllers::delivery::InheritedReport;
 use crate::reason::Cause;
 
@@ -71,10 +70,11 @@ pub(crate) struct StagedProjection {
 
 impl StagedProjection {
     pub(crate) fn read_deploys(&mut self) {
-        let adopted = self.existing().find(|map| adoption::is_adopted(&map.metadata));
-        let deploys = adopted.map(Deploys::read).unwrap_or_default();
-        self.is_updating = deploys.pending.is_some_and(|pending| pending.phase == Phase::Updating);
-        self.applied_deploy = deploys.applied.map(|applied| applied.id);
+        let deploys = self.existing().find_map(Deploys::read_if_any).unwrap_or_default();
+        self.is_updating = deploys
+            .pending()
+            .is_some_and(|pending| pending.phase == Phase::Updating);
+        self.applied_deploy = deploys.applied().map(|applied| applied.id.clone());
     }
 
     pub(crate) fn is_missing(&self) -> bool {
@@ -230,7 +230,9 @@ impl Observed<'_> {
     /// Whether the `ConfigMap` `name` has consented to its adoption, and still has its deployer's content.
     pub(crate) fn awaits_adoption(&self, name: &String) -> bool {
         let mut maps = self.projections.iter().flat_map(|projection| &projection.config_maps);
-        maps.any(|(found, map)| found == name && matches!(map, Ok(Some(map)) if awaits_adoption(self.owner, map)))
+        let is_awaited =
+            |map: &ConfigMap| Standing::of_metadata(self.owner, &map.metadata).adoption == Adoption::Awaited;
+        maps.any(|(found, map)| found == name && matches!(map, Ok(Some(map)) if is_awaited(map)))
     }
 
     pub(crate) fn running(&self) -> impl DoubleEndedIterator<Item = &RolloutChangeView> + Clone {

@@ -7,13 +7,13 @@ use std::net::IpAddr;
 use confman_crds::{ROLLOUT_RESTART_ANNOTATION, WorkloadRef};
 use confman_translate::pod_template::{self, Reference};
 use confman_translate::text::truncate;
+use confman_translate::workload::owns;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
     ContainerStateTerminated, ContainerStatus, Pod as KubernetesPod, PodCondition, PodSpec, PodStatus,
 };
 use kube::ResourceExt as _;
 
-use crate::canary::owns;
 use crate::controllers::rollout::model::facts::{ContainerExit, Pod, PodState};
 
 /// The kubelet resets a container's back-off after it has run this long.

@@ -1,22 +1,17 @@
-//! Converts each kind of workload to the `Workload` that the planners use.
-
-mod strategy;
+//! Reduces a workload to the facts that the planners use.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_crds::{RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
+use confman_crds::{RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION, WorkloadKind};
 use confman_translate::pod_template::Reference;
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
-use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec, Probe};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
-use kube::core::{DynamicObject, Selector};
-use serde::Deserialize as _;
-use serde_json::{Value, json};
+use confman_translate::workload::template_digest::without_restarts;
+use confman_translate::workload::{UpdateBlocker, Workload};
+use k8s_openapi::api::core::v1::{PodSpec, Probe};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::core::Selector;
 
-use self::strategy::Rounding;
 use super::pod::{references, with_detail};
-use crate::controllers::rollout::model::facts::Workload;
-use crate::template_digest::without_restarts;
+use crate::controllers::rollout::model::facts;
 
 const PAUSED_MESSAGE: &str = "it is paused, so its pods keep the old values. Resume it with kubectl rollout resume";
 const ON_DELETE_MESSAGE: &str =
@@ -26,100 +21,17 @@ const PARTITIONED_MESSAGE: &str =
 /// Allowance for the kubelet's first backoff and a container's start.
 const CONTAINER_RESTART_SECONDS: u32 = 10;
 
-pub(crate) fn from_deployment(object: Deployment) -> Workload {
-    let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
-    let mut conditions = status.conditions.iter().flatten();
-    let replica_failure = conditions.find(|found| found.type_ == "ReplicaFailure" && found.status == "True");
-    let observed_generation = status.observed_generation;
-    Workload {
-        max_unavailable: strategy::of_deployment(&json!(spec.strategy), spec.replicas.unwrap_or(1)),
-        create_error: replica_failure.map(|found| with_detail("ReplicaFailure", found.message.as_deref())),
-        update_blocker: (spec.paused == Some(true)).then_some(PAUSED_MESSAGE),
-        desired: spec.replicas.unwrap_or(1),
-        total: status.replicas.unwrap_or(0),
-        updated: status.updated_replicas.unwrap_or(0),
-        available: status.available_replicas.unwrap_or(0),
-        ..common_fields(&object.metadata, observed_generation, spec.selector, &spec.template)
-    }
-}
-
-pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
-    let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
-    let max_unavailable = strategy::of_set(&json!(spec.update_strategy), spec.replicas.unwrap_or(1), Rounding::Down);
-    let strategy = spec.update_strategy.unwrap_or_default();
-    let partition = strategy.rolling_update.and_then(|update| update.partition);
-    let on_delete = (strategy.type_.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE);
-    let observed_generation = status.observed_generation;
-    Workload {
-        update_blocker: on_delete.or((partition > Some(0)).then_some(PARTITIONED_MESSAGE)),
-        desired: spec.replicas.unwrap_or(1),
-        max_unavailable: Some(max_unavailable.max(1)),
-        is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
-        total: status.replicas,
-        updated: status.updated_replicas.unwrap_or(0),
-        available: status.available_replicas.unwrap_or(0),
-        ..common_fields(&object.metadata, observed_generation, spec.selector, &spec.template)
-    }
-}
-
-pub(super) fn from_daemon_set(object: DaemonSet) -> Workload {
-    let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
-    let max_unavailable = strategy::of_set(
-        &json!(spec.update_strategy),
-        status.desired_number_scheduled,
-        Rounding::Up,
-    );
-    let strategy = spec.update_strategy.and_then(|strategy| strategy.type_);
-    let observed_generation = status.observed_generation;
-    Workload {
-        update_blocker: (strategy.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE),
-        max_unavailable: Some(max_unavailable),
-        desired: status.desired_number_scheduled,
-        total: status.current_number_scheduled,
-        updated: status.updated_number_scheduled.unwrap_or(0),
-        available: status.number_available.unwrap_or(0),
-        ..common_fields(&object.metadata, observed_generation, spec.selector, &spec.template)
-    }
-}
-
-/// Converts a `Rollout` of Argo Rollouts. `referenced` is the Deployment that its `workloadRef` names.
-pub(super) fn from_argo_rollout(object: &DynamicObject, referenced: Option<Deployment>) -> Workload {
-    let spec = &object.data["spec"];
-    let status = &object.data["status"];
-    let count = |value: &Value| i32::deserialize(value).ok();
-    let (selector, template) = match referenced.and_then(|deployment| deployment.spec) {
-        Some(referenced) => (referenced.selector, referenced.template),
-        None => (
-            LabelSelector::default(),
-            PodTemplateSpec::deserialize(&spec["template"]).unwrap_or_default(),
-        ),
-    };
-    let selector = LabelSelector::deserialize(&spec["selector"]).unwrap_or(selector);
-    let observed_generation = status["observedGeneration"].as_str().and_then(|text| text.parse().ok());
-    Workload {
-        desired: count(&spec["replicas"]).unwrap_or(1),
-        max_unavailable: Some(strategy::of_argo_rollout(
-            &spec["strategy"],
-            count(&spec["replicas"]).unwrap_or(1),
-        )),
-        total: count(&status["replicas"]).unwrap_or(0),
-        updated: count(&status["updatedReplicas"]).unwrap_or(0),
-        available: count(&status["availableReplicas"]).unwrap_or(0),
-        ..common_fields(&object.metadata, observed_generation, selector, &template)
-    }
-}
-
-fn common_fields(
-    metadata: &ObjectMeta,
-    observed_generation: Option<i64>,
-    selector: LabelSelector,
-    template: &PodTemplateSpec,
-) -> Workload {
+pub(crate) fn describe(workload: &Workload) -> facts::Workload {
+    let (metadata, template, replicas) = (&workload.object.metadata, &workload.template(), workload.replicas());
+    // The pods of a `Rollout` are evicted, whatever it does with its template.
+    let update_blocker = workload
+        .update_blocker()
+        .filter(|_| workload.kind != WorkloadKind::Rollout);
     let annotation = |metadata: &ObjectMeta, name: &str| metadata.annotations.as_ref()?.get(name).cloned();
     let references = template.spec.as_ref().map(references).unwrap_or_default();
     let mounted = references.iter().filter(|reference| reference.is_refreshed);
     let read_at_start = references.iter().filter(|reference| reference.is_read_at_start);
-    Workload {
+    facts::Workload {
         uid: metadata.uid.clone().unwrap_or_default(),
         opted_in_to: annotation(metadata, ROLLOUT_OPT_IN_ANNOTATION),
         config_maps: references.iter().map(|reference| reference.name.clone()).collect(),
@@ -140,11 +52,25 @@ fn common_fields(
             .iter()
             .flat_map(|spec| &spec.init_containers)
             .any(|list| !list.is_empty()),
-        is_generation_observed: observed_generation >= metadata.generation,
+        update_blocker: update_blocker.map(|blocker| match blocker {
+            UpdateBlocker::Paused => PAUSED_MESSAGE,
+            UpdateBlocker::OnDelete => ON_DELETE_MESSAGE,
+            UpdateBlocker::Partition => PARTITIONED_MESSAGE,
+        }),
+        create_error: workload
+            .replica_failure()
+            .map(|message| with_detail("ReplicaFailure", Some(message))),
+        max_unavailable: workload.max_unavailable(),
+        is_ordered: workload.is_ordered(),
+        is_generation_observed: replicas.is_observed,
+        desired: replicas.desired,
+        total: replicas.total,
+        updated: replicas.updated,
+        available: replicas.available,
         // The conversion cannot fail for a selector that the API server has validated. Even if the default matched too
         // many pods, they are also filtered by owner.
-        selector: Selector::try_from(selector).unwrap_or_default().to_string(),
-        ..Workload::default()
+        selector: Selector::try_from(workload.selector()).unwrap_or_default().to_string(),
+        ..facts::Workload::default()
     }
 }
 
@@ -205,16 +131,20 @@ fn has_reader_variables(spec: &PodSpec) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
-    fn deployment(annotations: &Value, container: &Value) -> Workload {
+    fn of_kind(kind: WorkloadKind, spec: &Value) -> facts::Workload {
+        let object = serde_json::from_value(json!({"metadata": {}, "spec": spec})).expect("an object");
+        describe(&Workload { kind, object })
+    }
+
+    fn deployment(annotations: &Value, container: &Value) -> facts::Workload {
         let mut container = container.clone();
         container["name"] = json!("app");
         let template = json!({"metadata": {"annotations": annotations}, "spec": {"containers": [container]}});
-        let object = json!({"spec": {"selector": {}, "template": template}});
-        from_deployment(serde_json::from_value(object).expect("a Deployment"))
+        of_kind(WorkloadKind::Deployment, &json!({"template": template}))
     }
 
     #[test]
@@ -252,19 +182,20 @@ mod tests {
 
     #[test]
     fn paused_on_delete_or_partitioned_workload_is_blocked() {
-        let with = |name: &str, value: Value| json!({"spec": {"selector": {}, "template": {}, name: value}});
-        let set = |strategy| {
-            from_stateful_set(serde_json::from_value(with("updateStrategy", strategy)).expect("a set")).update_blocker
-        };
+        let blocker = |kind, name: &str, value: Value| of_kind(kind, &json!({name: value})).update_blocker;
+        let set = |strategy| blocker(WorkloadKind::StatefulSet, "updateStrategy", strategy);
         assert_eq!(set(json!({"type": "OnDelete"})), Some(ON_DELETE_MESSAGE));
         assert_eq!(
             set(json!({"rollingUpdate": {"partition": 2}})),
             Some(PARTITIONED_MESSAGE)
         );
         assert_eq!(set(json!({"rollingUpdate": {"partition": 0}})), None);
-        let daemons = serde_json::from_value(with("updateStrategy", json!({"type": "OnDelete"}))).expect("a set");
-        assert_eq!(from_daemon_set(daemons).update_blocker, Some(ON_DELETE_MESSAGE));
-        let paused = serde_json::from_value(with("paused", json!(true))).expect("a Deployment");
-        assert_eq!(from_deployment(paused).update_blocker, Some(PAUSED_MESSAGE));
+        let daemons = blocker(WorkloadKind::DaemonSet, "updateStrategy", json!({"type": "OnDelete"}));
+        assert_eq!(daemons, Some(ON_DELETE_MESSAGE));
+        assert_eq!(
+            blocker(WorkloadKind::Deployment, "paused", json!(true)),
+            Some(PAUSED_MESSAGE)
+        );
+        assert_eq!(blocker(WorkloadKind::Rollout, "paused", json!(true)), None);
     }
 }

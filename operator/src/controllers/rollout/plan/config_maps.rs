@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use confman_api::safeguards::DEFAULT_SOAK;
 use confman_crds::{DeliveryState, ProjectionProblem, RolloutStatus, StageStatus};
-use confman_translate::adoption;
+use confman_translate::config_map::standing::Standing;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::health::SOAK_POLL_INTERVAL;
 use super::holds::{self, Hold};
-use crate::controllers::config_map::DENIAL_REASONS;
-use crate::controllers::config_map::adopted::{Repair, last_repair};
-use crate::controllers::config_map::hold::describe as describe_hold;
-use crate::controllers::config_map::plan::{ConfigMapWrite, plan_write, to_projection};
+use crate::config_map::DENIAL_REASONS;
+use crate::config_map::adopted::{Repair, last_repair};
+use crate::config_map::hold::describe as describe_hold;
+use crate::config_map::plan::{ConfigMapWrite, plan_write, to_projection};
 use crate::controllers::rollout::model::facts::{Actions, Facts, STALLED_POLL_INTERVAL, Step, parse_time, to_duration};
 use crate::controllers::rollout::model::groups::Group;
 use crate::controllers::rollout::model::observed::{Content, Observed, StagedProjection};
@@ -112,7 +112,8 @@ pub(super) fn plan<'a>(
             (Some(Ok(content)), Ok(_)) => {
                 problems.extend(write(observed, name, content, present, actions).err());
                 // A paused `ConfigMap` holds up neither the changes of others, nor its own in a stage, which needs only a copy.
-                let is_paused = present.is_some_and(|map| adoption::is_paused(&map.metadata));
+                let is_paused =
+                    present.is_some_and(|map| Standing::of_metadata(observed.owner, &map.metadata).is_paused);
                 let last_good = observed.content(projection, observed.unreached());
                 let is_unchanged = matches!(last_good, Some(Ok(good)) if good.digest == content.digest);
                 is_written = current.as_ref() == Some(&content.digest) || (is_paused && is_unchanged);

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use confman_crds::ReaderProgress;
+use confman_translate::config_map::copies::CopyKind;
 
 use super::config_maps::{self, StagedMap};
 use super::members::Member;
-use crate::canary::{copied_values, copy_name};
 use crate::controllers::rollout::model::facts::{Actions, Step};
 use crate::controllers::rollout::model::observed::Observed;
 
@@ -25,7 +25,9 @@ pub(super) fn plan(
     for values in members.iter().flat_map(|member| &member.values) {
         let Some(canary) = &values.canary else { continue };
         for name in &values.copied {
-            positions.entry(copy_name(name, canary)).or_insert(values.position);
+            positions
+                .entry(CopyKind::Canary.name(name, canary))
+                .or_insert(values.position);
         }
     }
     own.uses_copies = observed.uses_copies();
@@ -34,7 +36,7 @@ pub(super) fn plan(
     own.copies.dedup();
     let mut blocker = None;
     for name in &own.copies {
-        if let Some(map) = maps.iter().find(|map| copied_values(map.name, name).is_some())
+        if let Some(map) = maps.iter().find(|map| CopyKind::Canary.is_copy(map.name, name))
             && map.hold.is_none()
             && let Some(Ok(content)) = observed.content(map.projection, *positions.get(name).unwrap_or(&map.position))
             && let Err(cause) = config_maps::write(observed, name, content, observed.copies.get(name), actions)

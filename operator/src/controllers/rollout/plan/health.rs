@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use confman_api::ids::Period;
 use confman_crds::{DeliveryState as State, ReadyPods, WorkloadRef, WorkloadStatus};
+use confman_translate::workload::Replicas;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controllers::rollout::model::facts::{
@@ -160,7 +161,13 @@ pub(crate) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {
 }
 
 pub(crate) fn is_fully_updated(workload: &Workload) -> bool {
-    workload.is_generation_observed && workload.updated >= workload.total
+    let replicas = Replicas {
+        is_observed: workload.is_generation_observed,
+        total: workload.total,
+        updated: workload.updated,
+        ..Replicas::default()
+    };
+    !replicas.is_updating()
 }
 
 /// Whether `workload` should have pods, but none is ready.

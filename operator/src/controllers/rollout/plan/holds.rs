@@ -6,7 +6,7 @@
 use confman_crds::StageStatus;
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use crate::controllers::config_map::hold::is_held;
+use crate::config_map::hold::is_held;
 use crate::controllers::rollout::model::facts::{Facts, Pod, Workload};
 use crate::controllers::rollout::model::observed::{Observed, StagedProjection};
 use crate::reason::Cause;

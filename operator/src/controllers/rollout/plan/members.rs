@@ -10,7 +10,7 @@ use super::config_maps::StagedMap;
 use super::health;
 use super::holds;
 use super::values::{self, Exposure, Values};
-use crate::controllers::config_map::first_values::has_no_keys;
+use crate::config_map::first_values::has_no_keys;
 use crate::controllers::rollout::model::facts::{Facts, Pod, Workload};
 use crate::controllers::rollout::model::groups::{Group, GroupKind};
 use crate::controllers::rollout::model::observed::Observed;

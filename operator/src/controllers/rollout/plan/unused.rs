@@ -6,7 +6,7 @@ use confman_api::rollout::RolloutChangeView;
 use confman_crds::{Projection, ProjectionFormat, ReaderProgress, UnusedKeys, WorkloadRef};
 
 use super::members::Member;
-use crate::controllers::config_map::source::name_in;
+use crate::config_map::source::name_in;
 use crate::controllers::rollout::model::observed::Observed;
 use crate::rollout_phase::saturating_i64;
 

@@ -2,14 +2,14 @@
 
 use confman_api::digest::Digest;
 use confman_crds::WorkloadStatus;
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::text::short_digest;
 use jiff::Timestamp;
 use serde::Serialize;
 
 use super::config_maps::StagedMap;
-use crate::canary::{copied_values, copy_name};
-use crate::controllers::config_map::adopted::Repair;
-use crate::controllers::config_map::plan::to_projection;
-use crate::controllers::config_map::short_digest;
+use crate::config_map::adopted::Repair;
+use crate::config_map::plan::to_projection;
 use crate::controllers::rollout::model::facts::{Pod, Workload};
 use crate::controllers::rollout::model::groups::Group;
 use crate::controllers::rollout::model::observed::{Content, Observed};
@@ -71,7 +71,11 @@ impl Values {
     /// Returns the values that admission has given `pod`, if it refers to a copy.
     pub(super) fn copied_for<'p>(&self, pod: &'p Pod) -> Option<&'p str> {
         let mut names = pod.config_maps.iter();
-        names.find_map(|name| self.config_maps.iter().find_map(|shared| copied_values(shared, name)))
+        names.find_map(|name| {
+            self.config_maps
+                .iter()
+                .find_map(|shared| CopyKind::Canary.id_in(shared, name))
+        })
     }
 }
 
@@ -230,7 +234,10 @@ impl<'a> Views<'a> {
     }
 
     fn has_copy(&self, map: &StagedMap<'_>, position: usize) -> bool {
-        let copy = self.observed.copies.get(&copy_name(map.name, &self.at(position)));
+        let copy = self
+            .observed
+            .copies
+            .get(&CopyKind::Canary.name(map.name, &self.at(position)));
         copy.map(|copy| self.digest_of(map, &to_projection(copy).into())) == self.digest_at(map, position)
     }
 }

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 
 use super::nodes::{Nodes, OWN_PATH, Publish, Values};
 use super::workloads::{FakePod, FakeWorkload, Fault, at};
-use crate::controllers::config_map::adopted::date_repair;
-use crate::controllers::config_map::plan::ConfigMapWrite;
+use crate::config_map::adopted::date_repair;
+use crate::config_map::plan::ConfigMapWrite;
 use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
 use crate::controllers::rollout::IDLE_POLL_INTERVAL;
 use crate::controllers::rollout::model::facts::{Actions, Facts, Step};
@@ -334,7 +334,7 @@ impl World {
             Step::Write(ConfigMapWrite::UpToDate) => return false,
             Step::Write(
                 ConfigMapWrite::Create(mut map)
-                | ConfigMapWrite::Replace(mut map, _)
+                | ConfigMapWrite::Replace { mut map, .. }
                 | ConfigMapWrite::Recreate(mut map),
             ) => {
                 date_repair(&mut map, at(now));

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use confman_crds::{RestartStatus, WorkloadKind, WorkloadRef};
+use confman_translate::config_map::copies::CopyKind;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::nodes::{Nodes, Values};
-use crate::canary::copy_name;
 use crate::controllers::rollout::model::facts::{ContainerExit, Pod, PodState, Workload};
 
 /// A value or image that makes containers exit at once. So does a value that is the name of their workload.
@@ -345,7 +345,7 @@ impl FakeWorkload {
             *taken += 1;
             for shared in offer.config_maps.iter().filter(|_| *taken <= offer.pods) {
                 maps.remove(shared);
-                maps.insert(copy_name(shared, values));
+                maps.insert(CopyKind::Canary.name(shared, values));
             }
         }
         maps

@@ -8,7 +8,7 @@ use crate::command::onboard::config_namespace::{Undo, turn_on_undo};
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::plan::Plan;
-use crate::command::onboard::workload::Workload;
+use crate::command::onboard::workload::{Workload, restart_obstacle, to_patch};
 use crate::command::onboard::{restarts, switch, undo};
 use crate::failure::Failure;
 use crate::objects::json_patch::JsonPatch;
@@ -29,7 +29,7 @@ pub(super) fn join(
             annotations.extend(restarts::mark_as_reloading(&mut member));
         }
         annotations.extend(switch::opt_in(input, &member)?);
-        let opt_in = member.patch(annotations);
+        let opt_in = to_patch(&member, annotations);
         if canary::is_restarted(state, &member.reference()) {
             restore_opt_in(opt_in, &mut plan.repairs);
         } else if canary::choose(input, state, &member, &mut plan.notes) == Canary::Planned {
@@ -57,8 +57,7 @@ pub(super) fn join(
         plan.notes.extend(if member.reference() == workload.reference() {
             undo::unobservable_warning(input, state, member)
         } else {
-            member
-                .restart_obstacle()
+            restart_obstacle(member)
                 .map(|why| format!("every rollout to {member} blocks until its pods have the change: {why}"))
         });
         if let Some(patch) = canary::add_to_rollout(input, object, member.reference(), Undo::Unchanged)? {

@@ -23,7 +23,7 @@ use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::observe::origin::{Origin, Record};
 use crate::command::onboard::plan::Plan;
-use crate::command::onboard::workload::Workload;
+use crate::command::onboard::workload::{Workload, to_patch};
 use crate::command::onboard::write::Write;
 use crate::failure::Failure;
 use crate::objects::json_patch::{JsonPatch, add, remove_annotation, set_annotation};
@@ -162,7 +162,7 @@ fn finish(
 ) -> Result<(), Failure> {
     if workload.object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) != Some(&input.name) {
         let opt_in = set_annotation(&workload.object, ROLLOUT_OPT_IN_ANNOTATION, &input.name);
-        plan.repairs.extend(workload.patch(vec![opt_in]));
+        plan.repairs.extend(to_patch(workload, vec![opt_in]));
     }
     if let (None, Some(rollout)) = (&object.spec.rollout, &record.rollout) {
         plan.repairs

@@ -12,7 +12,7 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::workloads::{BAD, ERRORS, FakeWorkload, HANGS, Values, at};
-use crate::controllers::config_map::plan::ConfigMapWrite;
+use crate::config_map::plan::ConfigMapWrite;
 use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
 use crate::controllers::rollout::legacy::contents::required_snapshots;
 use crate::controllers::rollout::legacy::failed::LeftOut;
@@ -347,7 +347,7 @@ impl World {
             match step {
                 Step::Write(ConfigMapWrite::UpToDate) | Step::Move(_) | Step::Evict { .. } | Step::DeleteCopy(_) => {}
                 Step::Write(
-                    ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map),
+                    ConfigMapWrite::Create(map) | ConfigMapWrite::Replace { map, .. } | ConfigMapWrite::Recreate(map),
                 ) => {
                     self.config_maps.insert(map.name_any(), *map);
                 }

@@ -17,6 +17,8 @@ use confman_api::projection::{Projection, StoreHistory};
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PROJECTION_DIGEST_ANNOTATION};
 use confman_testing::builders::path;
 use confman_translate::adoption;
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::config_map::standing::{Standing, is_listed_as_adopted};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -25,10 +27,9 @@ use super::application::{FILE, TYPO, with_line};
 use super::fields;
 use super::git::Git;
 use super::kubernetes::Kubernetes;
-use crate::canary::original_name;
-use crate::controllers::config_map::backup::Backup;
-use crate::controllers::config_map::plan::ConfigMapWrite;
-use crate::controllers::config_map::{adopted, hold};
+use crate::config_map::backup::Backup;
+use crate::config_map::plan::ConfigMapWrite;
+use crate::config_map::{adopted, hold};
 use crate::controllers::delivery;
 use crate::controllers::rollout::tests::nodes::{Nodes, OWN_PATH, Publish};
 use crate::controllers::rollout::tests::workloads::at;
@@ -274,7 +275,11 @@ impl Confman {
             } else if hold::is_foreign(&self.owner, &metadata, &self.store) {
                 held.push(hold::to_status(&metadata));
             }
-            adopted.extend(adopted::is_adopted_by(&self.owner, &metadata).then_some(name));
+            adopted.extend(
+                Standing::of_metadata(&self.owner, &metadata)
+                    .is_adopted()
+                    .then_some(name),
+            );
         }
         let status = self.status_mut();
         status.written_config_maps.clone_from(&adopted);
@@ -294,7 +299,7 @@ impl Confman {
 
     fn read(&self, kubernetes: &Kubernetes, name: &str) -> Option<ConfigMap> {
         let mut map = kubernetes.config_maps.get(name)?.clone();
-        if adopted::is_listed(&self.owner, name)
+        if is_listed_as_adopted(&self.owner, name)
             && !adoption::is_adopted(&map.metadata)
             && let Some(original) = Self::read_backup(kubernetes, name).original(name)
         {
@@ -304,7 +309,7 @@ impl Confman {
     }
 
     fn read_deleted(&self, kubernetes: &Kubernetes, name: &str) -> Option<ConfigMap> {
-        if !adopted::is_listed(&self.owner, name) || hold::listed(&self.owner, name).is_some() {
+        if !is_listed_as_adopted(&self.owner, name) || hold::listed(&self.owner, name).is_some() {
             return None;
         }
         Self::read_backup(kubernetes, name).original(name)
@@ -312,10 +317,7 @@ impl Confman {
 
     /// Returns the stored `ConfigMap`, if it was written.
     fn write(&mut self, kubernetes: &mut Kubernetes, write: ConfigMapWrite) -> Option<ConfigMap> {
-        let mut map = match write {
-            ConfigMapWrite::UpToDate => return None,
-            ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map) => *map,
-        };
+        let mut map = write.into_map()?;
         adopted::date_repair(&mut map, at(self.now()));
         let managers = map.managed_fields().to_vec();
         let mut stored = self.put(kubernetes, map);
@@ -341,7 +343,9 @@ impl Confman {
     /// Gives each canary's copy the content of its original, and evicts one of its pods if that has differed.
     fn release_copies(&mut self, kubernetes: &mut Kubernetes) {
         for (name, mut copy) in kubernetes.config_maps.clone() {
-            let original = original_name(&name).and_then(|original| kubernetes.config_maps.get(original));
+            let original = CopyKind::parse(&name)
+                .filter(|(kind, _)| *kind == CopyKind::Canary)
+                .and_then(|(_, original)| kubernetes.config_maps.get(original));
             if let Some(original) = original.filter(|original| original.data != copy.data) {
                 copy.data.clone_from(&original.data);
                 copy.annotations_mut().remove(PROJECTION_DIGEST_ANNOTATION);

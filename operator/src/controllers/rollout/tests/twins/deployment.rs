@@ -1,6 +1,7 @@
 //! A Deployment with its controller, its `ReplicaSet`s and its disruption budget.
 
 use confman_crds::ROLLOUT_OPT_IN_ANNOTATION;
+use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::pod::{Pod, Template};
@@ -148,6 +149,10 @@ impl Deployment {
         self.status = json!({"observedGeneration": self.generation, "replicas": self.pods.len(),
             "updatedReplicas": current.map_or(0, |set| self.count(&set.hash, |_| true)),
             "readyReplicas": self.ready_pods(), "availableReplicas": self.ready_pods()});
+    }
+
+    pub(super) fn to_object(&self) -> DynamicObject {
+        serde_json::from_value(self.to_json()).expect("an object")
     }
 
     pub(super) fn to_json(&self) -> Value {

@@ -2,23 +2,24 @@
 
 use confman_api::deploy::DeployVerdict;
 use confman_crds::CANARY_LABEL;
-use confman_translate::adoption;
-use confman_translate::adoption::deploys::Deploys;
+use confman_translate::config_map::adopter;
+use confman_translate::config_map::canary::Surroundings;
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::config_map::deploys::Deploys;
+use confman_translate::config_map::templates::{find_earlier_owner, reaches_pod};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::from_value;
 
 use super::{Confman, summarise};
-use crate::admission::config_map::canary::Surroundings;
 use crate::admission::config_map::deploy::{Admitted, Attempt, NewDeploy};
 use crate::admission::config_map::plan::{self, Owner, Planned};
 use crate::admission::pod::find_offer;
+use crate::config_map::plan::plan_deploy_copy;
 use crate::controllers::rollout::tests::twins::kubernetes::Kubernetes;
 use crate::controllers::rollout::tests::twins::pod::Pod;
 use crate::controllers::rollout::tests::workloads::at;
-use crate::deploy::templates::{Origin, reaches_new_workload};
-use crate::{canary, deploy};
 
 /// For this long after the operator has stopped, its lease still counts.
 const LEASE_SECONDS: i64 = 15;
@@ -33,7 +34,7 @@ impl Confman {
         attempted: ConfigMap,
         manager: &str,
     ) -> ConfigMap {
-        if !self.is_running("admission") || plan::adopter(stored).is_none() {
+        if !self.is_running("admission") || adopter(&stored.metadata).is_none() {
             return attempted;
         }
         let attempt = Attempt {
@@ -105,7 +106,7 @@ impl Confman {
                 .or_default();
             if offered.peek().is_some() && *taken < offer.pods {
                 *taken += 1;
-                offered.for_each(|name| *name = canary::copy_name(name, values));
+                offered.for_each(|name| *name = CopyKind::Canary.name(name, values));
                 pod.template
                     .annotations
                     .insert(CANARY_LABEL.to_owned(), values.to_owned());
@@ -115,21 +116,16 @@ impl Confman {
     }
 
     pub(super) fn write_deploy_copy(&mut self, kubernetes: &mut Kubernetes, shared: &str, name: &str) {
-        let mut copy = deploy::build_copy(&kubernetes.config_maps[shared], name);
-        if let Some(existing) = kubernetes.config_maps.get(name) {
-            if adoption::entries(existing) == adoption::entries(&copy) {
-                return;
-            }
-            copy.metadata = existing.metadata.clone();
-        }
-        self.put(kubernetes, copy);
+        let existing = kubernetes.config_maps.get(name).cloned();
+        let write = plan_deploy_copy(&kubernetes.config_maps[shared], name, existing);
+        self.write(kubernetes, write);
     }
 
     pub(super) fn refresh_copies(&mut self, kubernetes: &mut Kubernetes) {
         let due = Vec::from_iter(self.refreshes.extract_if(.., |(time, _)| *time <= kubernetes.now));
         for (_, shared) in due {
             for name in Vec::from_iter(kubernetes.config_maps.keys().cloned()) {
-                let is_needed = adoption::is_deploy_copy(&shared, &name) && kubernetes.is_used(&name);
+                let is_needed = CopyKind::Deploy.is_copy(&shared, &name) && kubernetes.is_used(&name);
                 if is_needed && self.is_running("admission") && kubernetes.config_maps.contains_key(&shared) {
                     self.write_deploy_copy(kubernetes, &shared, &name);
                 }
@@ -139,16 +135,7 @@ impl Confman {
 }
 
 fn find_deploy_copy(kubernetes: &Kubernetes, config_map: &str, pod: &DynamicObject) -> Option<String> {
-    let shared = kubernetes.config_maps.get(config_map)?;
-    let pending = Deploys::read(shared)
-        .pending
-        .filter(|_| !deploy::is_overwritten(shared))?;
-    let is_new = match Origin::of(&pod.metadata, &pending.templates) {
-        Some(origin) if pending.templates.contains_key(&origin.key()) => {
-            let workload = from_value(kubernetes.deployments[origin.name].to_json()).expect("a Deployment");
-            origin.has_new_template(&pending, &workload)
-        }
-        origin => reaches_new_workload(&pending, origin.as_ref()),
-    };
-    is_new.then(|| deploy::copy_name(shared, &pending))
+    let pending = Deploys::find_pending(kubernetes.config_maps.get(config_map)?)?;
+    let owner = find_earlier_owner(&pending, &pod.metadata).map(|owner| kubernetes.deployments[owner.name].to_object());
+    reaches_pod(&pending, &pod.metadata, owner.as_ref()).then(|| pending.copy_name(config_map))
 }

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use confman_api::rollout::{RolloutState, RolloutStep};
 use confman_crds::{ROLLOUT_RESTART_ANNOTATION, WatchProgress};
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::workload::Workload;
 use serde_json::from_value;
 
 use super::Confman;
-use crate::canary::original_name;
-use crate::controllers::config_map::content::with_unrecorded_deploys;
-use crate::controllers::config_map::first_values::awaiting;
+use crate::config_map::content::with_unrecorded_deploys;
+use crate::config_map::first_values::awaiting;
 use crate::controllers::rollout::model::facts::{Facts, Step};
 use crate::controllers::rollout::model::groups;
 use crate::controllers::rollout::model::observed::{Observed, PodAdmission, StagedProjection, unfailed_changes};
@@ -43,7 +44,7 @@ impl Confman {
         let mut stored_progress = in_cluster(stored, &self.owner, &self.store.cluster_id);
         stored_progress.rollout.get_or_insert_default().covers_all = true;
         let mut copies = kubernetes.config_maps.clone();
-        copies.retain(|name, _| original_name(name).is_some());
+        copies.retain(|name, _| CopyKind::of(name) == Some(CopyKind::Canary));
         let names = self.names().into_iter();
         Observed {
             owner: &self.owner,
@@ -99,7 +100,10 @@ impl Confman {
             let Some(deployment) = kubernetes.deployments.get(&name.name) else {
                 continue;
             };
-            let mut found = workload::from_deployment(from_value(deployment.to_json()).expect("a Deployment"));
+            let mut found = workload::describe(&Workload {
+                kind: name.kind,
+                object: deployment.to_object(),
+            });
             let pods = deployment
                 .pods
                 .iter()

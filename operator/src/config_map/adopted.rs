@@ -1,0 +1,121 @@
+//! Plans what an adopted `ConfigMap` needs beyond its files.
+
+use confman_api::projection::Projection;
+use confman_translate::adoption::{self, REPAIRED_ANNOTATION};
+use confman_translate::config_map::deploys::{Deploys, Event};
+use confman_translate::config_map::is_overwritten;
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
+use kube::ResourceExt as _;
+use kube::api::ObjectMeta;
+
+use super::content::permanent_files;
+use crate::names::FIELD_MANAGER;
+use crate::reason::{Cause, Reason};
+
+/// Fails while `existing`, which awaits its adoption, must keep its content rather than get that of `desired`.
+pub(super) fn check_adoptable(existing: &ConfigMap, desired: &ConfigMap) -> Result<(), Cause> {
+    let name = existing.name_any();
+    if existing.immutable == Some(true) {
+        let message =
+            format!("ConfigMap {name} is immutable, and cannot be adopted: create it again without `immutable`");
+        return Err(Reason::NameTaken.with(message));
+    }
+    let present = adoption::entries(existing);
+    let published = adoption::entries(desired);
+    let mut keys = present.keys().chain(published.keys());
+    match keys.find(|key| present.get(*key) != published.get(*key)) {
+        None => Ok(()),
+        Some(key) => Err(Reason::AdoptionPending.with(format!(
+            "ConfigMap {name} is adopted once exactly its content is published, and {key} differs. Approve its values, \
+             or edit either side to match"
+        ))),
+    }
+}
+
+/// Completes `desired`, which has `files` and is to replace `existing`.
+pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Projection) {
+    desired
+        .metadata
+        .owner_references
+        .clone_from(&existing.metadata.owner_references);
+    desired
+        .metadata
+        .managed_fields
+        .clone_from(&existing.metadata.managed_fields);
+    let mut deploys = Deploys::read(&ConfigMap {
+        metadata: desired.metadata.clone(),
+        ..existing.clone()
+    });
+    deploys.on(Event::Projected {
+        map: desired,
+        permanent: permanent_files(files),
+    });
+    deploys.write(desired);
+    if is_overwritten(existing) && adoption::entries(existing) != adoption::entries(desired) {
+        adoption::record_ignored_changes(desired, existing);
+        begin_repair(desired, overwritten_at(existing));
+    }
+    adoption::forget_published_changes(desired);
+    adoption::disown_content(&mut desired.metadata);
+}
+
+/// Gives up the fields that a write has taken from the managers `before` it, and returns whether there were any. A server-side
+/// apply removes only the keys that its manager still has.
+pub(crate) fn return_fields(written: &mut ObjectMeta, before: &[ManagedFieldsEntry]) -> bool {
+    let is_apply = |entry: &ManagedFieldsEntry| entry.operation.as_deref() == Some("Apply");
+    let appliers: Vec<_> = before.iter().filter(|entry| is_apply(entry)).cloned().collect();
+    let entries = written.managed_fields.get_or_insert_default();
+    let has_taken = appliers.iter().any(|applier| !entries.contains(applier));
+    if has_taken {
+        entries.retain(|entry| !is_apply(entry));
+        entries.extend(appliers);
+    }
+    adoption::disown_content(written) || has_taken
+}
+
+/// Returns the time of the first write by someone else after the operator's last one, or else an earlier time.
+pub(crate) fn overwritten_at(map: &ConfigMap) -> Timestamp {
+    let times = |is_own: bool| {
+        let entries = map.managed_fields().iter();
+        let entries = entries.filter(move |entry| (entry.manager.as_deref() == Some(FIELD_MANAGER)) == is_own);
+        entries.filter_map(|entry| Some(entry.time.as_ref()?.0))
+    };
+    match times(true).max() {
+        Some(written_at) => times(false)
+            .filter(|time| *time >= written_at)
+            .min()
+            .unwrap_or(written_at),
+        None => map.creation_timestamp().map(|time| time.0).unwrap_or_default(),
+    }
+}
+
+pub(super) fn begin_repair(map: &mut ConfigMap, wrong_since: Timestamp) {
+    map.annotations_mut()
+        .insert(REPAIRED_ANNOTATION.to_owned(), format!("{wrong_since}/"));
+}
+
+/// Gives a planned repair its time, which the plan does not know.
+pub(crate) fn date_repair(map: &mut ConfigMap, now: Timestamp) {
+    if let Some(period) = map.annotations_mut().get_mut(REPAIRED_ANNOTATION)
+        && period.ends_with('/')
+    {
+        period.push_str(&now.to_string());
+    }
+}
+
+/// A period in which an adopted `ConfigMap` had content that was not published.
+#[derive(Clone, Copy)]
+pub(crate) struct Repair {
+    pub from: Timestamp,
+    pub until: Timestamp,
+}
+
+pub(crate) fn last_repair(map: &ConfigMap) -> Option<Repair> {
+    let (from, until) = map.annotations().get(REPAIRED_ANNOTATION)?.split_once('/')?;
+    Some(Repair {
+        from: from.parse().ok()?,
+        until: until.parse().ok()?,
+    })
+}

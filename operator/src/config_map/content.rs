@@ -1,0 +1,74 @@
+//! Identifies and converts the content of a `ConfigMap`.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use confman_api::deploy::FileContent;
+use confman_api::projection::Projection;
+use confman_translate::config_map::deploys::{Content, Deploys};
+use confman_translate::config_map::digest_of_files;
+use k8s_openapi::api::core::v1::ConfigMap;
+
+pub(crate) fn content_digest(files: &Projection) -> String {
+    digest_of_files(&files.data, &files.binary_data)
+}
+
+pub(crate) fn to_projection(map: &ConfigMap) -> Projection {
+    let binary = map.binary_data.iter().flatten();
+    Projection {
+        data: map.data.clone().unwrap_or_default(),
+        binary_data: binary
+            .map(|(name, bytes)| (name.clone(), STANDARD.encode(&bytes.0)))
+            .collect(),
+        ..Projection::default()
+    }
+}
+
+fn all_files(files: &Projection) -> Content {
+    let texts = files
+        .data
+        .iter()
+        .map(|(name, text)| (name.clone(), FileContent::Text(text.clone())));
+    let binaries = files
+        .binary_data
+        .iter()
+        .map(|(name, encoded)| (name.clone(), FileContent::Binary(encoded.clone())));
+    texts.chain(binaries).collect()
+}
+
+/// Returns what `files` would be without temporary values.
+pub(crate) fn permanent_files(files: &Projection) -> Content {
+    let mut content = all_files(files);
+    for (name, file) in &files.permanent {
+        content.remove(name);
+        content.extend(file.clone().map(|file| (name.clone(), file)));
+    }
+    content
+}
+
+/// Merges the deploys that `map` has, and the nodes lack, into the published `files`, so that no write reverts them.
+pub(crate) fn with_unrecorded_deploys(mut files: Projection, map: Option<&ConfigMap>) -> Projection {
+    let Some(mut deploys) = map.and_then(Deploys::read_if_any).filter(Deploys::has_unrecorded) else {
+        return files;
+    };
+    let permanent = deploys.with_unrecorded(permanent_files(&files));
+    let published = all_files(&files);
+    let mut merged = deploys.with_unrecorded(published.clone());
+    for (name, file) in &mut files.permanent {
+        // A kill switch that sets a flag to its published value changes no line, and must win all the same.
+        if let Some(flag @ FileContent::Text(text)) = published.get(name)
+            && text.lines().count() == 1
+        {
+            merged.insert(name.clone(), flag.clone());
+        }
+        *file = permanent.get(name).cloned();
+    }
+    files.data.clear();
+    files.binary_data.clear();
+    for (name, file) in merged {
+        match file {
+            FileContent::Text(text) => files.data.insert(name, text),
+            FileContent::Binary(encoded) => files.binary_data.insert(name, encoded),
+        };
+    }
+    files
+}

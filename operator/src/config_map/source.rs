@@ -1,0 +1,178 @@
+//! Fetches the source of a projection from the cluster: its rendered files, and its config namespace.
+
+use std::collections::BTreeSet;
+
+use confman_api::client::{ClientError, OperatorClient};
+use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
+use confman_api::internal::ConfigNamespace as Declared;
+use confman_api::problem::ProblemType;
+use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery, StoreHistory};
+use confman_crds::{ConfigNamespace, Projection as Spec};
+use confman_translate as translate;
+use kube::ResourceExt as _;
+
+use crate::error::Error;
+use crate::names::ClusterNames;
+use crate::reason::{Cause, Reason};
+use crate::runtime::context::Context;
+
+/// Fetches the config namespace at `path`, the path of `object`. Another object may have claimed it.
+pub(crate) async fn fetch_namespace(
+    object: &ConfigNamespace,
+    path: &NamespacePath,
+    client: &OperatorClient,
+) -> Result<Option<Declared>, Error> {
+    let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
+    let found = client.list_namespaces_for_object(path, (&namespace, &name)).await;
+    let found = found.map_err(Error::node("read the config namespace"))?;
+    Ok(found.into_iter().find(|declared| declared.path == *path))
+}
+
+/// Fetches the rendered files of `projection`. The inner error is a permanent failure to report in the status; the
+/// outer one is retried.
+pub(crate) async fn fetch_files(
+    object: &ConfigNamespace,
+    projection: &Spec,
+    client: &OperatorClient,
+    context: &Context,
+) -> Result<Result<Projection, Cause>, Error> {
+    fetch_files_without(object, projection, &[], client, context).await
+}
+
+/// Like `fetch_files`, leaving out the changes at the log `indexes`.
+pub(crate) async fn fetch_files_without(
+    object: &ConfigNamespace,
+    projection: &Spec,
+    indexes: &[u64],
+    client: &OperatorClient,
+    context: &Context,
+) -> Result<Result<Projection, Cause>, Error> {
+    let query = build_query(object, projection)?;
+    to_files(
+        object,
+        projection,
+        context,
+        client.get_projection_without(&query, indexes).await,
+    )
+}
+
+/// Like `fetch_files`, for a stage that gets the last good values and the `changes` at these log indexes. Fails with
+/// [`Error::RolloutMoved`] if the ledger is no longer at `rollout_revision`.
+pub(crate) async fn fetch_stage_files(
+    object: &ConfigNamespace,
+    projection: &Spec,
+    rollout_revision: u64,
+    changes: &BTreeSet<u64>,
+    client: &OperatorClient,
+    context: &Context,
+) -> Result<Result<Projection, Cause>, Error> {
+    let query = build_query(object, projection)?;
+    let response = client.get_stage_projection(&query, rollout_revision, changes).await;
+    to_files(
+        object,
+        projection,
+        context,
+        response.transpose().ok_or(Error::RolloutMoved)?,
+    )
+}
+
+/// Derives the store's history from its `ConfmanCluster`, because nodes before 0.7.0 do not report it.
+pub(crate) fn assume_history(object: &ConfigNamespace, context: &Context) -> Result<StoreHistory, Error> {
+    let names = ClusterNames::referred_to_by(object);
+    let cluster = context
+        .stores()
+        .clusters
+        .find(|cluster| ClusterNames::for_cluster(cluster) == names);
+    let history = cluster.and_then(|cluster| {
+        Some(StoreHistory {
+            cluster_id: cluster.status.as_ref()?.cluster_id.clone()?,
+            since: Timestamp::from_millis(cluster.creation_timestamp()?.0.as_millisecond()),
+            first_index: 0,
+            last_index: u64::MAX,
+        })
+    });
+    history.ok_or(Error::Incomplete("cluster ID"))
+}
+
+fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<ProjectionQuery, Error> {
+    Ok(ProjectionQuery {
+        namespace: translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
+        format: translate::projection::projection_format(projection),
+        effective: projection.effective.unwrap_or(false),
+        folder: projection.folder.clone(),
+    })
+}
+
+/// Returns the name of `key` within the folder of `projection`, or `None` if it belongs elsewhere.
+pub(crate) fn name_in(object: &ConfigNamespace, projection: &Spec, key: &ConfigKey) -> Option<String> {
+    let prefix = projection.folder.as_ref().map(|folder| format!("{folder}/"));
+    let shown = key.shown();
+    let name = shown.strip_prefix(&prefix.unwrap_or_default())?;
+    (!is_left_to_sibling(object, projection, key)).then(|| name.to_owned())
+}
+
+/// Whether `projection` has a file for each key, but leaves `key` to the projection of its folder. Otherwise adopting a
+/// `ConfigMap` would give its files to other workloads.
+fn is_left_to_sibling(object: &ConfigNamespace, projection: &Spec, key: &ConfigKey) -> bool {
+    let shown = key.shown();
+    let Some((folder, _)) = shown.split_once('/') else {
+        return false;
+    };
+    let mut siblings = object.spec.projections.iter();
+    projection.folder.is_none()
+        && projection.format == confman_crds::ProjectionFormat::Keys
+        && siblings.any(|sibling| sibling.folder.as_deref() == Some(folder))
+}
+
+/// Applies the `fileName` and `files` of `projection` to a node's `response`, or classifies its error.
+fn to_files(
+    object: &ConfigNamespace,
+    projection: &Spec,
+    context: &Context,
+    response: Result<Projection, ClientError>,
+) -> Result<Result<Projection, Cause>, Error> {
+    match response {
+        Ok(mut files) => {
+            if files.store.is_none() {
+                files.store = Some(assume_history(object, context)?);
+            }
+            if let Some(name) = &projection.file_name
+                && translate::projection::projection_format(projection) != ProjectionFormat::Keys
+            {
+                files.data = files.data.into_values().map(|text| (name.clone(), text)).collect();
+            }
+            for (_, name) in files
+                .renamed
+                .iter()
+                .filter(|(key, _)| is_left_to_sibling(object, projection, key))
+            {
+                files.data.remove(name);
+                files.binary_data.remove(name);
+                files.permanent.remove(name);
+            }
+            if !projection.files.is_empty() {
+                files.data.retain(|name, _| projection.files.contains(name));
+                files.binary_data.retain(|name, _| projection.files.contains(name));
+                files.permanent.retain(|name, _| projection.files.contains(name));
+            }
+            Ok(Ok(files))
+        }
+        Err(error) => classify_error(&projection.config_map_name, error).map(Err),
+    }
+}
+
+/// Converts a node's permanent error into a cause. Returns a transient one as `Err`, to be retried.
+pub(crate) fn classify_error(name: &str, error: ClientError) -> Result<Cause, Error> {
+    let Some(problem) = error.problem().filter(|_| !error.is_transient()) else {
+        return Err(Error::node("read the published values")(error));
+    };
+    let reason = match problem.kind() {
+        Some(ProblemType::TooLarge) => Reason::TooLarge,
+        Some(ProblemType::NotAcceptable) => Reason::NotRenderable,
+        Some(ProblemType::Forbidden) => Reason::GovernancePending,
+        Some(_) | None => Reason::NodeRefused,
+    };
+    let limit = problem.limit.as_ref().map(|limit| format!(" (limit: {limit})"));
+    let (detail, limit) = (&problem.detail, limit.unwrap_or_default());
+    Ok(reason.with(format!("ConfigMap {name} stays as it is: {detail}{limit}")))
+}

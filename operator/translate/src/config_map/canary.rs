@@ -1,0 +1,123 @@
+//! Decides whether an edit of a `ConfigMap` can get a canary. For that, the `ConfigMap` must keep its content for a while,
+//! without splitting the deploy that changes it. Admission acts on the answer, and `onboard` and `doctor` report it.
+
+use confman_crds::{CANARY_LABEL, ConfigNamespace, WatchProgress, WorkloadRef, WorkloadStatus};
+
+use super::deploys::{Deploy, Templates};
+use super::templates::{Progress, Users};
+use crate::users::User;
+use crate::workload::{Workload, template_digest};
+
+/// What decides on a canary, beside the `ConfigNamespace`.
+pub struct Surroundings {
+    /// All that uses any `ConfigMap` of the Kubernetes namespace.
+    pub users: Vec<User>,
+    pub is_operator_running: bool,
+    pub has_canary_label: bool,
+}
+
+/// Why an edit gets no canary.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NoCanary {
+    #[error("the operator is not running")]
+    OperatorDown,
+    #[error("no stage of the rollout restarts a pod that uses it")]
+    NoRestartingStage,
+    #[error(
+        "pod admission needs the namespace label {}=true, and the chart's admission.pods",
+        CANARY_LABEL
+    )]
+    NoPodAdmission,
+    #[error("{0} is already being updated")]
+    Updating(WorkloadRef),
+    #[error("{0} has no ready pod")]
+    NoReadyPod(WorkloadRef),
+    #[error("Confman cannot see the pod template of {0}")]
+    UnknownOwner(String),
+}
+
+impl NoCanary {
+    /// Whether it ends once the pods have settled.
+    pub const fn is_transient(&self) -> bool {
+        matches!(self, Self::Updating(_) | Self::NoReadyPod(_))
+    }
+}
+
+impl Surroundings {
+    /// Returns why the next edit of `config_map` would get no canary, if so.
+    pub fn find_obstacle(&self, owner: &ConfigNamespace, config_map: &str) -> Option<NoCanary> {
+        self.check(owner, config_map, None, "").err()
+    }
+
+    /// Returns the templates that must keep the old content while the deploy with `copy_id` is pending. `earlier` is the
+    /// pending deploy that it replaces.
+    pub fn check(
+        &self,
+        owner: &ConfigNamespace,
+        config_map: &str,
+        earlier: Option<&Deploy>,
+        copy_id: &str,
+    ) -> Result<Templates, NoCanary> {
+        let users = Users::of(config_map, &self.users);
+        let can_test = |workload: &Workload| is_restarted(owner, workload) && workload.replicas().desired > 0;
+        if !self.is_operator_running {
+            return Err(NoCanary::OperatorDown);
+        }
+        if !users.workloads.iter().any(can_test) {
+            return Err(NoCanary::NoRestartingStage);
+        }
+        if !self.has_canary_label || !has_pod_webhook(owner) {
+            return Err(NoCanary::NoPodAdmission);
+        }
+        if let Some(earlier) = earlier.filter(|earlier| users.progress(earlier) == Progress::Updating) {
+            return Ok(earlier.templates.clone());
+        }
+        for workload in &users.workloads {
+            // Its new template may be part of this deploy, and have been applied first.
+            if workload.replicas().is_updating() && !is_only_restarting(owner, workload) {
+                return Err(NoCanary::Updating(workload.reference()));
+            }
+            if workload.replicas().is_down() {
+                return Err(NoCanary::NoReadyPod(workload.reference()));
+            }
+        }
+        let templates = users.templates(copy_id);
+        match users.find_unknown_owner(&templates) {
+            Some(unknown) => Err(NoCanary::UnknownOwner(unknown)),
+            None => Ok(templates),
+        }
+    }
+}
+
+/// Whether the operator has set up the canary of `workload`.
+pub fn is_set_up(owner: &ConfigNamespace, workload: &Workload) -> bool {
+    has_pod_webhook(owner) && is_restarted(owner, workload)
+}
+
+fn progress_of(owner: &ConfigNamespace) -> Option<&WatchProgress> {
+    owner.status.as_ref()?.watch_progress.as_ref()
+}
+
+fn has_pod_webhook(owner: &ConfigNamespace) -> bool {
+    let ledger = progress_of(owner).and_then(|progress| progress.rollout.as_ref());
+    ledger.is_some_and(|ledger| ledger.had_pod_admission)
+}
+
+fn find_status<'a>(owner: &'a ConfigNamespace, workload: &Workload) -> Option<&'a WorkloadStatus> {
+    let WorkloadRef { kind, name } = workload.reference();
+    let mut statuses = progress_of(owner)?.workloads.iter();
+    statuses.find(|status| status.kind == kind && status.name == name)
+}
+
+fn is_restarted(owner: &ConfigNamespace, workload: &Workload) -> bool {
+    find_status(owner, workload).is_some_and(|status| status.restart.is_some())
+}
+
+/// Whether the operator is restarting `workload`, and its template has not changed otherwise.
+fn is_only_restarting(owner: &ConfigNamespace, workload: &Workload) -> bool {
+    let digest = template_digest::without_restarts(&workload.template());
+    find_status(owner, workload).is_some_and(|status| {
+        let is_restarting = status.restart.iter().any(|restart| restart.annotation.is_some());
+        is_restarting && !status.was_updating && status.template == Some(digest)
+    })
+}

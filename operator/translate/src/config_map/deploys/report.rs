@@ -1,0 +1,137 @@
+//! Tells people what has become of a deploy, or what would.
+
+use confman_crds::{DeployState, DeployStatus};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+
+use super::edits::{IGNORED_ANNOTATION, ignored_changes};
+use super::{Deploy, Deploys, Obstacle, Phase, Update};
+use crate::config_map::{consents_to, import_command};
+use crate::text::escape_unprintable;
+
+const MAX_KEYS_IN_MESSAGE: usize = 5;
+
+/// What a deploy would make of a `ConfigMap` that accepts it.
+#[derive(Clone, Debug)]
+pub struct DeployPreview {
+    pub map: ConfigMap,
+    /// The keys in which it conflicts with changes that were made through Confman.
+    pub conflicts: Vec<String>,
+}
+
+/// Merges what the manifest `rendered` has changed since the last deploy into `stored`.
+pub fn preview_deploy(stored: &ConfigMap, rendered: &ConfigMap) -> DeployPreview {
+    let mut deploys = Deploys::read(stored);
+    let update = Update {
+        manifest: deploys.learn(rendered),
+        hand_edit: None,
+        is_repeat: false,
+        lists_keys: true,
+    };
+    let (deploy, conflicts) = deploys.prepare(&update, None, Timestamp::UNIX_EPOCH);
+    let mut map = stored.clone();
+    deploys.fill_with(&deploy, &mut map);
+    DeployPreview {
+        map,
+        conflicts: [conflicts.replaced, conflicts.kept].concat(),
+    }
+}
+
+/// Returns `None` if the last deploy of an adopted `ConfigMap` is in effect and recorded.
+pub fn deploy_status(metadata: &ObjectMeta) -> Option<DeployStatus> {
+    let name = metadata.name.as_deref().unwrap_or_default();
+    let namespace = metadata.namespace.as_deref().unwrap_or_default();
+    let import = import_command(namespace, consents_to(metadata)?, name);
+    let deploys = Deploys::decode(metadata).unwrap_or_default();
+    let ignored: Vec<_> = ignored_changes(metadata).into_keys().collect();
+    let (state, message) = if ignored.is_empty() {
+        let (state, predicate) = describe(&deploys, &import)?;
+        (state, format!("the deploy of ConfigMap {name} {predicate}"))
+    } else {
+        let message = format!(
+            "a deploy or edit of ConfigMap {name} has changed {}, which was ignored. Dismiss it with `kubectl -n {namespace} \
+             annotate configmap {name} {IGNORED_ANNOTATION}-`, or submit it for review: {import}",
+            list_keys(&ignored)
+        );
+        (DeployState::Ignored, message)
+    };
+    Some(DeployStatus {
+        config_map_name: name.to_owned(),
+        state,
+        message: escape_unprintable(&message),
+    })
+}
+
+/// Names the first of `keys`.
+pub fn list_keys(keys: &[String]) -> String {
+    let shown = keys.iter().take(MAX_KEYS_IN_MESSAGE);
+    let mut names: Vec<_> = shown.map(|key| format!("{key:.253}")).collect();
+    names.extend((keys.len() > MAX_KEYS_IN_MESSAGE).then(|| "more".to_owned()));
+    names.join(", ")
+}
+
+fn describe(deploys: &Deploys, import: &str) -> Option<(DeployState, String)> {
+    if let Some(pending) = &deploys.pending {
+        return Some(describe_pending(pending));
+    }
+    if deploys.restarting_since.is_some() {
+        return Some((
+            DeployState::RollingOut,
+            "is a rollback, for which the pods restart".to_owned(),
+        ));
+    }
+    if !deploys.has_unrecorded() {
+        return deploys.is_baking().then(|| {
+            (
+                DeployState::RollingOut,
+                "has passed its canary, and is baking".to_owned(),
+            )
+        });
+    }
+    Some(match &deploys.obstacle {
+        None => (
+            DeployState::Unrecorded,
+            "is in effect, and not in the history yet".to_owned(),
+        ),
+        Some(Obstacle::Temporary(cause)) => (
+            DeployState::Unrecorded,
+            format!("is in effect, and will enter the history later: {cause:.1000}"),
+        ),
+        Some(Obstacle::Refusal(cause)) => (
+            DeployState::Refused,
+            format!(
+                "is in effect, but cannot be published: {cause:.1000}. Deploy a fix, or submit it for review: {import}"
+            ),
+        ),
+    })
+}
+
+fn describe_pending(pending: &Deploy) -> (DeployState, String) {
+    match &pending.phase {
+        Phase::Waiting(None) => (
+            DeployState::Pending,
+            "gets a canary unless a pod template changes too".to_owned(),
+        ),
+        Phase::Waiting(Some(Obstacle::Temporary(cause))) => (DeployState::Pending, format!("waits: {cause:.1000}")),
+        Phase::Waiting(Some(Obstacle::Refusal(cause))) => (
+            DeployState::Undone,
+            format!("cannot be published: {cause:.1000}. Deploy a fix, or roll it back"),
+        ),
+        Phase::RollingOut => (
+            DeployState::RollingOut,
+            "is published, and must pass its canary".to_owned(),
+        ),
+        Phase::Updating => (
+            DeployState::Updating,
+            "reaches the pods of its new template as Kubernetes creates them. If they fail, roll the deploy back"
+                .to_owned(),
+        ),
+        Phase::Undone(cause) => (
+            DeployState::Undone,
+            format!(
+                "was undone: {cause:.1000}. Fix or revert the edit in Git, or the next new pod template gets it again"
+            ),
+        ),
+    }
+}

@@ -1,0 +1,230 @@
+//! Tests of [`Deploys`]. Every step reads it from a `ConfigMap` and writes it back, as admission and the operator do.
+
+mod histories;
+
+use confman_api::deploy::FileContent;
+use confman_api::digest::Digest;
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+use serde_json::{Map, Value, json};
+
+use super::encoding::HELM_NAMESPACE_ANNOTATION;
+use super::files::{content_of, set_content};
+use super::{Conflicts, Content, DEPLOYS_ANNOTATION, Deploys, Event, Stored};
+use crate::adoption::{self, LAST_APPLIED_ANNOTATION};
+
+const DEPLOYER: &str = "helm";
+
+#[derive(Clone, Copy, Debug)]
+enum Arrival {
+    AtOnce,
+    Pending,
+}
+
+fn files(texts: &[(&str, &str)]) -> Content {
+    texts
+        .iter()
+        .map(|&(key, text)| (key.to_owned(), FileContent::Text(text.to_owned())))
+        .collect()
+}
+
+fn with_content(map: &ConfigMap, content: &Content) -> ConfigMap {
+    let mut changed = map.clone();
+    set_content(&mut changed, content.clone());
+    changed
+}
+
+fn annotated(map: &ConfigMap, name: &str, value: &str) -> ConfigMap {
+    let mut changed = map.clone();
+    changed.annotations_mut().insert(name.to_owned(), value.to_owned());
+    changed
+}
+
+/// It has only the baseline, like one that release 0.6.0 has adopted.
+fn adopted(content: &Content) -> ConfigMap {
+    let mut map = with_content(&ConfigMap::default(), content);
+    adoption::adopt(&mut map, "shop");
+    map
+}
+
+fn with_manager(map: &ConfigMap, operation: &str, fields: &Value) -> ConfigMap {
+    let managers = json!([{"manager": DEPLOYER, "operation": operation, "fieldsV1": fields}]);
+    let mut changed = map.clone();
+    changed.metadata.managed_fields = serde_json::from_value(managers).expect("managers");
+    changed
+}
+
+fn mark_server_side(map: &ConfigMap, manifest: &Content) -> ConfigMap {
+    let keys: Map<_, _> = manifest.keys().map(|key| (format!("f:{key}"), json!({}))).collect();
+    with_manager(map, "Apply", &json!({"f:data": keys}))
+}
+
+fn mark_client_side(map: &ConfigMap, manifest: &Content) -> ConfigMap {
+    let applied = json!(with_content(&ConfigMap::default(), manifest));
+    annotated(map, LAST_APPLIED_ANNOTATION, &applied.to_string())
+}
+
+fn store(mut deploys: Deploys, map: &mut ConfigMap) -> Stored {
+    deploys.fill(map);
+    deploys.write(map)
+}
+
+/// Returns `None` unless `attempted` is a new deploy.
+fn admit(map: &mut ConfigMap, mut attempted: ConfigMap, arrival: Arrival) -> Option<(Conflicts, Stored)> {
+    let mut deploys = Deploys::read(map);
+    let update = deploys.interpret(&map.metadata, &attempted, DEPLOYER);
+    adoption::restore(&mut attempted, map);
+    *map = attempted;
+    let update = update?;
+    if update.is_repeat {
+        store(deploys, map);
+        return None;
+    }
+    let (deploy, conflicts) = deploys.prepare(&update, None, Timestamp::UNIX_EPOCH);
+    match arrival {
+        Arrival::AtOnce => deploys.on(Event::LetThrough(deploy)),
+        Arrival::Pending => deploys.on(Event::Postponed(deploy, [].into())),
+    }
+    deploys.on(Event::ContentChanged);
+    Some((conflicts, store(deploys, map)))
+}
+
+fn apply(map: &mut ConfigMap, manifest: &Content, arrival: Arrival) -> Option<(Conflicts, Stored)> {
+    let attempted = mark_server_side(&with_content(map, manifest), manifest);
+    admit(map, attempted, arrival)
+}
+
+/// Writes what the nodes serve, as the operator does.
+fn project(map: &mut ConfigMap, served: &Content, permanent: &Content) {
+    let mut deploys = Deploys::read(map);
+    set_content(map, deploys.with_unrecorded(served.clone()));
+    let permanent = deploys.with_unrecorded(permanent.clone());
+    deploys.on(Event::Projected { map, permanent });
+    deploys.write(map);
+}
+
+fn is_pending(map: &ConfigMap) -> bool {
+    Deploys::read(map).pending.is_some()
+}
+
+#[test]
+fn baseline_alone_merges_by_file_until_the_manifest_is_seen_again() {
+    let manifest = files(&[("a", "x=1\ny=1\n"), ("b", "1")]);
+    let hotfixed = with_content(&adopted(&manifest), &files(&[("a", "x=1\ny=fix\n"), ("b", "fix")]));
+    let next = files(&[("a", "x=2\ny=1\n"), ("b", "1")]);
+
+    let mut map = hotfixed.clone();
+    let (conflicts, _) = apply(&mut map, &next, Arrival::AtOnce).expect("a deploy");
+    assert_eq!(conflicts.replaced, ["a"]);
+    assert_eq!(content_of(&map), files(&[("a", "x=2\ny=1\n"), ("b", "fix")]));
+
+    let mut map = hotfixed;
+    assert!(apply(&mut map, &manifest, Arrival::AtOnce).is_none());
+    apply(&mut map, &next, Arrival::AtOnce);
+    assert_eq!(content_of(&map), files(&[("a", "x=2\ny=fix\n"), ("b", "fix")]));
+}
+
+#[test]
+fn removal_of_a_key_is_told_from_its_repeat_and_its_rollback() {
+    let (both, one) = (files(&[("a", "1"), ("b", "2")]), files(&[("a", "1")]));
+    let published = files(&[("a", "1"), ("b", "2"), ("hotfix", "3")]);
+    let remaining = files(&[("a", "1"), ("hotfix", "3")]);
+    for mark in [mark_server_side, mark_client_side] {
+        let mut map = mark(&adopted(&both), &both);
+        project(&mut map, &published, &published);
+        // A repeat no longer removes the key, since the deployer has given it up.
+        for (manifest, result, stays_pending) in [
+            (&one, &remaining, true),
+            (&one, &published, true),
+            (&both, &published, false),
+        ] {
+            let attempted = mark(&with_content(&map, result), manifest);
+            admit(&mut map, attempted, Arrival::Pending);
+            assert_eq!(is_pending(&map), stays_pending);
+            assert_eq!(content_of(&map), published);
+        }
+        let attempted = mark(&with_content(&map, &remaining), &one);
+        admit(&mut map, attempted, Arrival::AtOnce);
+        project(&mut map, &published, &published);
+        assert_eq!(content_of(&map), remaining);
+        let record = Deploys::read(&map).record_for(published.clone()).expect("a record");
+        assert!(record.files.keys().eq(["b"]) && record.files["b"].content.is_none());
+    }
+}
+
+#[test]
+fn update_of_metadata_does_not_roll_a_pending_deploy_back() {
+    let mut map = adopted(&files(&[("a", "1")]));
+    apply(&mut map, &files(&[("a", "2")]), Arrival::Pending);
+    let attempted = annotated(&map, "team", "shop");
+    for manager in ["kubectl-annotate", "kubectl-edit", "kubectl-patch", ""] {
+        let update = Deploys::read(&map).interpret(&map.metadata, &attempted, manager);
+        assert!(update.is_none(), "{manager}");
+    }
+}
+
+#[test]
+fn helm_3_misses_its_annotation_only_while_a_deploy_is_pending() {
+    let (old, new) = (files(&[("a", "1")]), files(&[("a", "2")]));
+    let fields = json!({"f:metadata": {"f:annotations": {"f:meta.helm.sh/release-name": {}}}});
+    let has_annotation = |map: &ConfigMap| {
+        map.annotations()
+            .get(HELM_NAMESPACE_ANNOTATION)
+            .is_some_and(|value| value == "apps")
+    };
+    let upgrade = |map: &mut ConfigMap, manifest: &Content| {
+        let attempted = annotated(&with_content(map, manifest), HELM_NAMESPACE_ANNOTATION, "apps");
+        admit(map, attempted, Arrival::Pending);
+    };
+    let mut map = with_manager(&adopted(&old), "Update", &fields);
+    for _ in 0..2 {
+        upgrade(&mut map, &new);
+        assert!(is_pending(&map) && !has_annotation(&map));
+    }
+    let mut released = map.clone();
+    adoption::release(&mut released.metadata);
+    assert!(has_annotation(&released));
+    upgrade(&mut map, &old);
+    assert!(!is_pending(&map) && has_annotation(&map));
+
+    let mut of_helm_4 = with_manager(&adopted(&old), "Apply", &fields);
+    upgrade(&mut of_helm_4, &new);
+    assert!(is_pending(&of_helm_4) && has_annotation(&of_helm_4));
+}
+
+#[test]
+fn file_of_a_mebibyte_cannot_be_pending_but_is_kept_and_recorded() {
+    let lines: Vec<_> = (0..14_500_u32)
+        .map(|line| Digest::of(&line.to_le_bytes()).to_string())
+        .collect();
+    let text = lines.join("\n");
+    let (old, new) = (files(&[("a", &text)]), files(&[("a", &format!("new\n{text}"))]));
+    let (_, stored) = apply(&mut adopted(&old), &new, Arrival::Pending).expect("a deploy");
+    assert_eq!(stored, Stored::Partly);
+
+    let mut map = adopted(&old);
+    apply(&mut map, &new, Arrival::AtOnce);
+    project(&mut map, &old, &old);
+    assert!(json!(map.annotations()).to_string().len() < 256 * 1024);
+    assert!(content_of(&map).eq(&new), "the deploy was reverted");
+    let record = Deploys::read(&map).record_for(old).expect("a record");
+    assert_eq!(record.files["a"].before, Some(Digest::of(text.as_bytes())));
+    assert!(record.files["a"].content.iter().eq(new.values()));
+}
+
+#[test]
+fn garbage_in_the_annotation_falls_back_to_the_baseline() {
+    let mut intact = adopted(&files(&[("a", "1"), ("b", "1")]));
+    let hotfixed = files(&[("a", "1"), ("b", "fix")]);
+    project(&mut intact, &hotfixed, &hotfixed);
+    let truncated = &intact.annotations()[DEPLOYS_ANNOTATION][..40];
+    let compressed_nothing = "H4sIAAAAAAAAAwMAAAAAAAAAAAA=";
+    for garbage in ["", "¿no base64?", "e30=", compressed_nothing, truncated] {
+        let mut map = annotated(&intact, DEPLOYS_ANNOTATION, garbage);
+        assert!(adoption::deploy_status(&map.metadata).is_none(), "{garbage}");
+        apply(&mut map, &files(&[("a", "2"), ("b", "1")]), Arrival::AtOnce);
+        assert_eq!(content_of(&map), files(&[("a", "2"), ("b", "fix")]), "{garbage}");
+        assert!(Deploys::read(&map).has_unrecorded(), "{garbage}");
+    }
+}
