@@ -96,3 +96,23 @@ async fn client_that_drops_the_folder_is_denied() {
     let namespaces = world.api::<ConfigNamespace>("platform").await;
     assert_denied(namespaces.merge("payments", &projections).await, "folder cannot change");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unreadable_deploys_stay_until_they_are_removed() {
+    const DEPLOYS: &str = "confman.io/deploys";
+    let (_world, maps) = adopted().await;
+    let mut map = maps.must_get("web").await;
+    maps.must_delete("web").await;
+    map.metadata.resource_version = None;
+    map.annotations_mut().insert(DEPLOYS.to_owned(), "damaged".to_owned());
+    maps.must_create(&map).await;
+
+    assert_eq!(
+        value(maps.replace("web", &PostParams::default(), &manifest("v3")).await),
+        "v2"
+    );
+    assert_eq!(maps.must_get("web").await.annotations()[DEPLOYS], "damaged");
+    let removal = json!({"metadata": {"annotations": {DEPLOYS: null}}});
+    let stored = maps.merge("web", &removal).await.expect("the write succeeds");
+    assert!(adoption::is_adopted(&stored.metadata) && !stored.annotations().contains_key(DEPLOYS));
+}

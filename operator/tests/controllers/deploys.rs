@@ -10,7 +10,7 @@ use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::{ensure, eventually};
 use confman_translate::adoption;
 use k8s_openapi::api::batch::v1::CronJob;
-use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, ServiceAccount};
 use kube::ResourceExt as _;
 use kube::api::PostParams;
 use serde_json::{Value, json};
@@ -20,6 +20,11 @@ use crate::projections::wait_data;
 use crate::world::World;
 
 const NAME: &str = "web";
+const DEPLOY_COPY: &str = "web-deploy-0123456789ab";
+const CANARY_COPY: &str = "web-canary-0123456789ab";
+const DEPLOYS_ANNOTATION: &str = "confman.io/deploys";
+/// `{"version":2}`, compressed.
+const OF_VERSION_2: &str = "H4sIAAAAAAACA6tWKkstKs7Mz1OyMqoFAPDJHVoNAAAA";
 /// The key that `World::publish` sets.
 const FILE: &str = "api-version";
 /// Longer than the operator waits before it creates a deleted `ConfigMap` again.
@@ -191,4 +196,80 @@ async fn deleted_config_map_returns_with_its_labels_only_while_it_is_used() {
     assert_eq!(maps.find(NAME).await, None);
     maps.must_create(manifest(&file(81, 1))).await;
     wait_recorded(&world, &file(81, 2)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unreadable_deploys_are_reported_and_left_alone() {
+    let world = Box::pin(install(json!({}))).await;
+    let maps = world.api::<ConfigMap>();
+    let annotate = |value: Value| json!({"metadata": {"annotations": {DEPLOYS_ANNOTATION: value}}});
+    maps.merge(NAME, &annotate(json!(OF_VERSION_2)))
+        .await
+        .expect("it is annotated");
+    wait_reported(&world, DeployState::Refused, "version 2").await;
+    world.publish("hotfix", &file(80, 2)).await;
+    world.wait_namespace_reason("payments", "Projected", "Unreadable").await;
+    assert_eq!(stored(&world).await, file(80, 1));
+    assert_eq!(
+        maps.must_get(NAME).await.annotations()[DEPLOYS_ANNOTATION],
+        OF_VERSION_2
+    );
+
+    maps.merge(NAME, &annotate(Value::Null)).await.expect("it is discarded");
+    wait_recorded(&world, &file(80, 2)).await;
+}
+
+/// Creates a deploy's copy with a pod that mounts it, and a canary's copy that nothing uses.
+async fn create_copies(world: &World) {
+    let maps = world.api::<ConfigMap>();
+    let account = json!({"metadata": {"name": "web"}});
+    world.api::<ServiceAccount>().must_create(account).await;
+    let spec = json!({"serviceAccountName": "web", "automountServiceAccountToken": false,
+        "containers": [{"name": "a", "image": "a"}], "volumes": [{"name": "v", "configMap": {"name": DEPLOY_COPY}}]});
+    world
+        .api::<Pod>()
+        .must_create(json!({"metadata": {"name": "web"}, "spec": spec}))
+        .await;
+    for (name, labels) in [
+        (DEPLOY_COPY, json!({})),
+        (CANARY_COPY, json!({"confman.io/projection": "true"})),
+    ] {
+        let metadata =
+            json!({"name": name, "labels": labels, "annotations": {"confman.io/config-namespace": "payments"}});
+        maps.must_create(json!({"metadata": metadata, "data": {FILE: file(80, 1)}}))
+            .await;
+    }
+}
+
+async fn assert_copies_follow_until_unused(world: &World) {
+    let maps = world.api::<ConfigMap>();
+    deploy(world, &file(81, 1)).await;
+    wait_data(world, DEPLOY_COPY, FILE, &file(81, 1)).await;
+    maps.wait_gone(CANARY_COPY).await;
+    world.api::<Pod>().must_delete("web").await;
+    maps.wait_gone(DEPLOY_COPY).await;
+    assert_eq!(stored(world).await, file(81, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn copies_are_released_with_their_projection() {
+    let world = Box::pin(install(json!({}))).await;
+    create_copies(&world).await;
+    world
+        .change_namespace("payments", "platform", json!({"projections": []}))
+        .await;
+    let is_released = |map: &ConfigMap| !adoption::is_adopted(&map.metadata);
+    world.api().wait_until(NAME, "it is handed back", is_released).await;
+    Box::pin(assert_copies_follow_until_unused(&world)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn copies_are_released_with_their_config_namespace_even_after_a_restart() {
+    let mut world = Box::pin(install(json!({}))).await;
+    create_copies(&world).await;
+    world.api::<ConfigNamespace>().must_delete("payments").await;
+    world.api::<ConfigMap>().wait_gone(CANARY_COPY).await;
+    world.stop_operator().await;
+    world.restart_operator().await;
+    Box::pin(assert_copies_follow_until_unused(&world)).await;
 }
