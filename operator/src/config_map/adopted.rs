@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
-use super::content::permanent_files;
+use super::content::{permanent_files, unreadable};
 use crate::names::FIELD_MANAGER;
 use crate::reason::{Cause, Reason};
 
@@ -35,7 +35,7 @@ pub(super) fn check_adoptable(existing: &ConfigMap, desired: &ConfigMap) -> Resu
 }
 
 /// Completes `desired`, which has `files` and is to replace `existing`.
-pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Projection) {
+pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Projection) -> Result<(), Cause> {
     desired
         .metadata
         .owner_references
@@ -47,7 +47,8 @@ pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Pr
     let mut deploys = Deploys::read(&ConfigMap {
         metadata: desired.metadata.clone(),
         ..existing.clone()
-    });
+    })
+    .map_err(|cause| unreadable(existing, &cause))?;
     deploys.on(Event::Projected {
         map: desired,
         permanent: permanent_files(files),
@@ -59,6 +60,7 @@ pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Pr
     }
     adoption::forget_published_changes(desired);
     adoption::disown_content(&mut desired.metadata);
+    Ok(())
 }
 
 /// Gives up the fields that a write has taken from the managers `before` it, and returns whether there were any. A server-side

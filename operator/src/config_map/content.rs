@@ -4,9 +4,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::deploy::FileContent;
 use confman_api::projection::Projection;
-use confman_translate::config_map::deploys::{Content, Deploys};
+use confman_translate::config_map::deploys::{Content, Deploys, Unreadable};
 use confman_translate::config_map::digest_of_files;
 use k8s_openapi::api::core::v1::ConfigMap;
+
+use crate::reason::{Cause, Reason};
 
 pub(crate) fn content_digest(files: &Projection) -> String {
     digest_of_files(&files.data, &files.binary_data)
@@ -46,10 +48,20 @@ pub(crate) fn permanent_files(files: &Projection) -> Content {
 }
 
 /// Merges the deploys that `map` has, and the nodes lack, into the published `files`, so that no write reverts them.
-pub(crate) fn with_unrecorded_deploys(mut files: Projection, map: Option<&ConfigMap>) -> Projection {
-    let Some(mut deploys) = map.and_then(Deploys::read_if_any).filter(Deploys::has_unrecorded) else {
-        return files;
-    };
+pub(crate) fn with_unrecorded_deploys(files: Projection, map: Option<&ConfigMap>) -> Result<Projection, Cause> {
+    let Some(map) = map else { return Ok(files) };
+    let deploys = Deploys::read_if_any(map).map_err(|cause| unreadable(map, &cause))?;
+    Ok(match deploys.filter(Deploys::has_unrecorded) {
+        Some(deploys) => merge_unrecorded(files, deploys),
+        None => files,
+    })
+}
+
+pub(super) fn unreadable(map: &ConfigMap, cause: &Unreadable) -> Cause {
+    Reason::Unreadable.with(cause.describe(&map.metadata))
+}
+
+fn merge_unrecorded(mut files: Projection, mut deploys: Deploys) -> Projection {
     let permanent = deploys.with_unrecorded(permanent_files(&files));
     let published = all_files(&files);
     let mut merged = deploys.with_unrecorded(published.clone());

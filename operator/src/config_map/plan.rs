@@ -86,7 +86,9 @@ pub(crate) fn plan_deploy_copy(shared: &ConfigMap, name: &str, existing: Option<
         binary_data: shared.binary_data.clone(),
         immutable: None,
     };
-    let mut deploys = Deploys::read(shared);
+    let Ok(mut deploys) = Deploys::read(shared) else {
+        return ConfigMapWrite::UpToDate;
+    };
     if let Some(pending) = deploys.pending().cloned()
         && name == pending.copy_name(&shared.name_any())
     {
@@ -108,7 +110,8 @@ pub(crate) fn plan_deploy_copy(shared: &ConfigMap, name: &str, existing: Option<
 /// Plans to give the `ConfigMap` `name` of `owner` the published `files`.
 ///
 /// # Errors
-/// If the name is reserved, the `ConfigMap` belongs to someone else, is held or paused, or a binary file cannot be decoded.
+/// If the name is reserved, the `ConfigMap` belongs to someone else, is held or paused, or its deploys or a binary file
+/// cannot be decoded.
 pub(crate) fn plan_write(
     owner: &ConfigNamespace,
     name: &str,
@@ -151,7 +154,7 @@ pub(crate) fn plan_write(
         return Ok(ConfigMapWrite::UpToDate);
     }
     if standing.adoption != Adoption::None {
-        adopted::complete(&mut desired, existing, files);
+        adopted::complete(&mut desired, existing, files)?;
     }
     // Compare before adding the revision annotation. Otherwise every unrelated publish would rewrite the `ConfigMap`
     // and trigger its watchers.

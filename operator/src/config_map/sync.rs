@@ -120,8 +120,10 @@ pub(crate) async fn sync_config_map(
     {
         return Ok(Some(cause));
     }
-    let files = with_unrecorded_deploys(files.clone(), existing.as_ref());
-    write_and_cache(owner, name, &files, existing, synced, context).await
+    match with_unrecorded_deploys(files.clone(), existing.as_ref()) {
+        Ok(files) => write_and_cache(owner, name, &files, existing, synced, context).await,
+        Err(cause) => Ok(Some(cause)),
+    }
 }
 
 async fn write_and_cache(

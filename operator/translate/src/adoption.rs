@@ -23,7 +23,7 @@ pub use crate::config_map::deploys::edits::{
     IGNORED_ANNOTATION, IgnoredChange, forget_published_changes, ignored_changes, last_deployed, record_ignored_changes,
 };
 pub use crate::config_map::deploys::report::{DeployPreview, deploy_status, list_keys, preview_deploy};
-use crate::config_map::deploys::{self, baseline};
+use crate::config_map::deploys::{self, Deploys, baseline};
 use crate::config_map::{BASELINE_ANNOTATION, annotation};
 pub use crate::config_map::{
     LAST_APPLIED_ANNOTATION, NEXT_OWNER_ANNOTATION, consents_to, content_digest, entries, import_command, is_adopted,
@@ -115,6 +115,7 @@ pub fn restore_annotations(updated: &mut ObjectMeta, stored: &ObjectMeta) {
 /// stays: unlike Helm and Flux, it would at once delete an object that has left Git in the meantime.
 pub fn release(metadata: &mut ObjectMeta) {
     deploys::restore_helm_annotation(metadata);
+    let is_readable = Deploys::decode(metadata).is_ok();
     let mut managers = metadata
         .managed_fields
         .iter()
@@ -133,6 +134,7 @@ pub fn release(metadata: &mut ObjectMeta) {
     }
     for name in OWN_ANNOTATIONS
         .into_iter()
+        .filter(|name| is_readable || *name != deploys::DEPLOYS_ANNOTATION)
         .chain([PAUSED_ANNOTATION, IGNORED_ANNOTATION, NEXT_OWNER_ANNOTATION])
     {
         annotations.remove(name);

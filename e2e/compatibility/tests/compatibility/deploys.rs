@@ -1,6 +1,6 @@
 //! This build reads the adopted `ConfigMap`s and their copies that a release left in each state of a deploy.
 //!
-//! The operator takes an annotation that it cannot parse for absent, and would then overwrite a deploy. These tests
+//! A renamed field of an annotation would be read as absent, and the operator would then overwrite a deploy. These tests
 //! therefore decode the annotations themselves, and compare.
 
 use std::collections::BTreeSet;
@@ -101,7 +101,7 @@ fn deploys_are_read_whole_from_config_map_and_backup() -> anyhow::Result<()> {
     for state in State::all()? {
         for map in [state.config_map(CONFIG_MAP)?, state.backed_up()?] {
             assert!(adoption::is_adopted(&map.metadata), "{}", state.name);
-            let lost = losses(&stored_deploys(&map)?, &json!(Deploys::read(&map)), "");
+            let lost = losses(&stored_deploys(&map)?, &json!(Deploys::read(&map)?), "");
             assert_eq!(lost, [""; 0], "{}", state.name);
         }
     }
@@ -114,7 +114,7 @@ fn deploys_are_written_back_whole() -> anyhow::Result<()> {
     for state in State::all()? {
         let mut map = state.config_map(CONFIG_MAP)?;
         let before = stored_deploys(&map)?;
-        assert_ne!(Deploys::read(&map).write(&mut map), Stored::Nothing, "{}", state.name);
+        assert_ne!(Deploys::read(&map)?.write(&mut map), Stored::Nothing, "{}", state.name);
         assert_eq!(losses(&before, &stored_deploys(&map)?, ""), [""; 0], "{}", state.name);
     }
     Ok(())
@@ -150,7 +150,7 @@ fn deploy_has_the_state_that_the_release_reported() -> anyhow::Result<()> {
 fn pending_deploy_yields_the_copy_that_its_pods_mount() -> anyhow::Result<()> {
     for state in State::all()? {
         let shared = state.config_map(CONFIG_MAP)?;
-        let mut deploys = Deploys::read(&shared);
+        let mut deploys = Deploys::read(&shared)?;
         let Some(pending) = deploys
             .pending()
             .cloned()
@@ -202,7 +202,7 @@ fn recordings_have_every_phase_and_reported_state() -> anyhow::Result<()> {
         let states = State::of(release)?;
         let (mut phases, mut reported) = (BTreeSet::new(), BTreeSet::new());
         for state in &states {
-            let pending = Deploys::read(&state.config_map(CONFIG_MAP)?).pending().cloned();
+            let pending = Deploys::read(&state.config_map(CONFIG_MAP)?)?.pending().cloned();
             phases.extend(pending.map(|deploy| phase_name(&deploy.phase)));
             reported.extend(state.status()?["deploys"][0]["state"].as_str());
         }
@@ -264,7 +264,7 @@ fn recordings_have_a_hold_a_large_file_and_each_kind_of_copy() -> anyhow::Result
         for state in &states {
             let mut map = state.config_map(CONFIG_MAP)?;
             has_hold |= state.status()?["heldConfigMaps"][0]["name"] == CONFIG_MAP;
-            has_large_file |= Deploys::read(&map).write(&mut map) == Stored::Partly;
+            has_large_file |= Deploys::read(&map)?.write(&mut map) == Stored::Partly;
         }
         assert!(has_hold, "release {}", release.version);
         assert!(has_large_file, "release {}", release.version);

@@ -2,9 +2,9 @@
 
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption;
-use confman_translate::config_map::adopter;
-use confman_translate::config_map::deploys::{Deploys, Phase, Update};
+use confman_translate::config_map::deploys::{DEPLOYS_ANNOTATION, Deploys, Phase, Unreadable, Update};
 use confman_translate::config_map::standing::{Standing, is_projected};
+use confman_translate::config_map::{adopter, annotation};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -34,29 +34,64 @@ fn decided<'a>(map: ConfigMap, warning: Option<String>) -> Planned<'a> {
 
 pub(crate) fn plan<'a>(attempt: Attempt<'a>, owner: Owner<'a>) -> Planned<'a> {
     let Attempt { stored, attempted, .. } = attempt;
-    let mut admitted = attempted.clone();
-    adoption::restore(&mut admitted, stored);
-    let held_by = match owner {
+    let found = match owner {
         Owner::Found(owner) if is_projected(owner, &stored.name_any()) => {
-            let standing = Standing::as_accepted(owner, stored);
-            if standing.accepts_deploys {
-                return accept(attempt, owner, &standing, admitted);
-            }
-            standing.is_held.then_some(owner)
+            Some((owner, Standing::as_accepted(owner, stored)))
         }
         Owner::Found(_) | Owner::Deleted => return release(attempt),
+        Owner::Unknown => None,
+    };
+    let mut admitted = attempted.clone();
+    adoption::restore(&mut admitted, stored);
+    let mut deploys = match Deploys::read(stored) {
+        Ok(deploys) => deploys,
+        Err(cause) => {
+            let may_accept_deploys = found.is_none_or(|(_, standing)| standing.accepts_deploys);
+            return leave_deploys_alone(attempt, admitted, may_accept_deploys, &cause);
+        }
+    };
+    let held_by = match found {
+        Some((owner, standing)) if standing.accepts_deploys => {
+            return accept(attempt, owner, &standing, admitted, deploys);
+        }
+        Some((owner, standing)) => standing.is_held.then_some(owner),
         // The operator merges it, as when admission is down.
-        Owner::Unknown if Deploys::read(stored).is_accepted() => {
+        None if deploys.is_accepted() => {
             return Planned::Decided(Box::new(Admitted {
                 map: attempted.clone(),
                 warning: None,
             }));
         }
-        Owner::Unknown => None,
+        None => None,
     };
-    let update = Deploys::read(stored).interpret(&stored.metadata, attempted, attempt.manager);
+    let update = deploys.interpret(&stored.metadata, attempted, attempt.manager);
     let warning = update.map(|update| ignore(&mut admitted, attempt, &update, held_by));
     decided(admitted, warning.filter(|_| attempt.has_other_content()))
+}
+
+/// Plans the update of a `ConfigMap` whose deploys are unreadable. Once they are readable again, the operator merges any new
+/// content, as that of an update which admission has missed.
+fn leave_deploys_alone<'a>(
+    attempt: Attempt<'a>,
+    mut admitted: ConfigMap,
+    may_accept_deploys: bool,
+    cause: &Unreadable,
+) -> Planned<'a> {
+    if may_accept_deploys || attempt.leaves_paused() {
+        attempt.copy_content_to(&mut admitted);
+    }
+    // A deployer that replaces the object drops all marks, and means none of them.
+    let attempted = &attempt.attempted.metadata;
+    if adopter(attempted).is_some() && annotation(attempted, DEPLOYS_ANNOTATION).is_none() {
+        admitted.annotations_mut().remove(DEPLOYS_ANNOTATION);
+        return decided(admitted, None);
+    }
+    let is_ignored = adoption::entries(&admitted) != adoption::entries(attempt.attempted);
+    let outcome = if is_ignored { "Your content is ignored. " } else { "" };
+    decided(
+        admitted,
+        Some(format!("{outcome}{}", cause.describe(&attempt.stored.metadata))),
+    )
 }
 
 /// Ends the adoption of a `ConfigMap` that is projected no longer. Nothing but admission does so once its owner is deleted.
@@ -78,15 +113,14 @@ fn accept<'a>(
     owner: &'a ConfigNamespace,
     standing: &Standing,
     mut admitted: ConfigMap,
+    mut deploys: Deploys,
 ) -> Planned<'a> {
     let Attempt { stored, attempted, .. } = attempt;
     if standing.is_overwritten {
         // The operator has yet to merge an update that admission missed, and merges this one with it.
-        admitted.data.clone_from(&attempted.data);
-        admitted.binary_data.clone_from(&attempted.binary_data);
+        attempt.copy_content_to(&mut admitted);
         return decided(admitted, None);
     }
-    let mut deploys = Deploys::read(stored);
     let Some(update) = deploys.interpret(&stored.metadata, attempted, attempt.manager) else {
         deploys.write(&mut admitted);
         return decided(admitted, None);
@@ -129,8 +163,7 @@ fn ignore(
     // A deploy of the unchanged manifest must not wipe out what was edited by hand.
     let is_edit = update.is_by_hand() || !adoption::ignored_changes(&admitted.metadata).is_empty();
     if attempt.leaves_paused() && is_edit {
-        admitted.data.clone_from(&attempted.data);
-        admitted.binary_data.clone_from(&attempted.binary_data);
+        attempt.copy_content_to(admitted);
         format!("ConfigMap {name} is paused, so this takes effect without a review or a canary")
     } else if let Some(owner) = held_by {
         format!(

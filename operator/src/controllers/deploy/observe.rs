@@ -19,6 +19,7 @@ use crate::error::{Error, with_causes};
 
 #[derive(Default)]
 pub(crate) struct Observed {
+    /// Leaves out those whose deploys are unreadable, which the namespace controller reports.
     pub maps: Vec<ObservedMap>,
     /// The adopted `ConfigMap`s that were deleted, from their backups.
     pub deleted: Vec<ConfigMap>,
@@ -79,9 +80,11 @@ pub(super) async fn observe(owner: &DeployOwner<'_>) -> Result<Observed, Error> 
         let standing = Standing::of(object, &map);
         if standing.adoption == Adoption::Awaited {
             observed.unadopted.push((projection.clone(), map));
-        } else if standing.is_adopted() {
+        } else if standing.is_adopted()
+            && let Ok(deploys) = Deploys::read(&map)
+        {
             let mut found = ObservedMap {
-                deploys: Deploys::read(&map),
+                deploys,
                 backup: Backup::read(object, name, context).await?,
                 store: None,
                 standing,

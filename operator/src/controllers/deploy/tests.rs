@@ -68,7 +68,7 @@ impl World {
             let mut map = with_text(&ConfigMap::default(), "old");
             map.metadata.name = Some((*name).to_owned());
             adoption::adopt(&mut map, "shop");
-            Deploys::read(&map).store(&mut map);
+            Deploys::read(&map).expect("it is readable").store(&mut map);
             map
         };
         let template = json!({"spec": {"containers": [{"name": "app", "image": "app:1"}]}});
@@ -103,7 +103,7 @@ impl World {
 
     fn edit(&mut self, position: usize, change: impl FnOnce(&mut Deploys, &ConfigMap)) {
         let map = &mut self.maps[position];
-        let mut deploys = Deploys::read(map);
+        let mut deploys = Deploys::read(map).expect("it is readable");
         change(&mut deploys, map);
         deploys.store(map);
     }
@@ -163,7 +163,7 @@ impl World {
             "spec": {"clusterRef": {"name": "demo"}, "path": "/shop", "projections": [projection]}});
         ObservedMap {
             map: map.clone(),
-            deploys: Deploys::read(map),
+            deploys: Deploys::read(map).expect("it is readable"),
             backup: Backup::default(),
             standing: Standing::of(&serde_json::from_value(owner).expect("a namespace"), map),
             store: self.progress.clone().map(|progress| Store {

@@ -245,7 +245,11 @@ impl<'a> RolloutOwner<'a> {
                 .config_maps
                 .last()
                 .and_then(|(_, map)| map.as_ref().ok()?.as_ref());
-            entry.insert(files.map(|files| with_unrecorded_deploys(files, shared).into()));
+            entry.insert(
+                files
+                    .and_then(|files| with_unrecorded_deploys(files, shared))
+                    .map(Into::into),
+            );
         }
         Ok(())
     }

@@ -24,8 +24,8 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
 
-pub use self::encoding::Stored;
-pub(crate) use self::encoding::{DEPLOYS_ANNOTATION, restore_helm_annotation};
+pub(crate) use self::encoding::restore_helm_annotation;
+pub use self::encoding::{DEPLOYS_ANNOTATION, Stored, Unreadable};
 pub use self::events::Event;
 pub use self::files::Content;
 use self::files::{Edit, Files, KnownFiles, Winner, edit_between, join};

@@ -70,7 +70,11 @@ pub(crate) struct StagedProjection {
 
 impl StagedProjection {
     pub(crate) fn read_deploys(&mut self) {
-        let deploys = self.existing().find_map(Deploys::read_if_any).unwrap_or_default();
+        // If they are unreadable, so are its contents.
+        let deploys = self
+            .existing()
+            .find_map(|map| Deploys::read_if_any(map).ok()?)
+            .unwrap_or_default();
         self.is_updating = deploys
             .pending()
             .is_some_and(|pending| pending.phase == Phase::Updating);

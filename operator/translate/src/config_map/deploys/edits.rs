@@ -32,16 +32,18 @@ pub struct IgnoredChange {
 
 /// Returns the ignored changes that are not published yet, by key.
 pub fn ignored_changes(metadata: &ObjectMeta) -> BTreeMap<String, IgnoredChange> {
-    let stored = annotation(metadata, IGNORED_ANNOTATION);
-    stored
-        .and_then(|text| serde_json::from_str(text).ok())
-        .unwrap_or_default()
+    read_ignored_changes(metadata).unwrap_or_default()
+}
+
+/// Returns `None` if the annotation cannot be read, as after an edit by hand.
+pub(super) fn read_ignored_changes(metadata: &ObjectMeta) -> Option<BTreeMap<String, IgnoredChange>> {
+    serde_json::from_str(annotation(metadata, IGNORED_ANNOTATION).unwrap_or("{}")).ok()
 }
 
 /// Records in `map` what `attempted` has that is neither published nor known from the manifest. This replaces the record
 /// of an earlier attempt.
 pub fn record_ignored_changes(map: &mut ConfigMap, attempted: &ConfigMap) {
-    let mut deploys = Deploys::read(map);
+    let Ok(mut deploys) = Deploys::read(map) else { return };
     let wanted = deploys.learn(attempted);
     let manifest = deploys.manifest.get_or_insert_with(|| wanted.clone());
     deploys.ignored = edit_between(manifest, &wanted);
@@ -69,8 +71,9 @@ pub fn record_ignored_changes(map: &mut ConfigMap, attempted: &ConfigMap) {
 
 /// Forgets the ignored changes that `map` now has, so that the same manifest is not reported again.
 pub fn forget_published_changes(map: &mut ConfigMap) {
-    let mut changes = ignored_changes(&map.metadata);
-    let mut deploys = Deploys::read(map);
+    let (Some(mut changes), Ok(mut deploys)) = (read_ignored_changes(&map.metadata), Deploys::read(map)) else {
+        return;
+    };
     if changes.is_empty() && deploys.ignored.is_empty() {
         return;
     }
@@ -108,7 +111,7 @@ fn accept_published(deploys: &mut Deploys) -> Vec<String> {
 
 /// Returns the text that the manifest had for `key` before its ignored change, if that is known.
 pub fn last_deployed(map: &ConfigMap, key: &str) -> Option<String> {
-    let deploys = Deploys::read(map);
+    let deploys = Deploys::read(map).ok()?;
     deploys
         .known
         .text(deploys.manifest.as_ref()?.get(key))

@@ -12,17 +12,65 @@ use flate2::read::{GzDecoder, GzEncoder};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt as _;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
 
 use super::files::{Edit, FileId, Files, content_of};
 use super::{Deploy, Deploys, baseline};
-use crate::config_map::{LAST_APPLIED_ANNOTATION, annotation, content_digest, is_overwritten};
+use crate::config_map::{
+    LAST_APPLIED_ANNOTATION, annotation, consents_to, content_digest, import_command, is_overwritten,
+};
 
 /// JSON, compressed with gzip and encoded in base64.
-pub(crate) const DEPLOYS_ANNOTATION: &str = "confman.io/deploys";
+pub const DEPLOYS_ANNOTATION: &str = "confman.io/deploys";
 pub(super) const HELM_NAMESPACE_ANNOTATION: &str = "meta.helm.sh/release-namespace";
 /// Kubernetes limits all annotations together to 256 KiB, and a deploy must not fail for ours.
 const MAX_ANNOTATIONS_BYTES: usize = 240 * 1024;
 const MAX_JSON_BYTES: usize = 8 * 1024 * 1024;
+/// Raise this with any change that an earlier release would misread. Release 0.7.0 wrote this format without a version.
+const FORMAT_VERSION: u32 = 1;
+
+#[derive(Serialize, Deserialize)]
+struct Versioned<T> {
+    #[serde(default)]
+    version: u32,
+    #[serde(flatten)]
+    fields: T,
+}
+
+/// Why the annotation of the deploys cannot be read. Nothing may then change it, or the content that it describes.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unreadable {
+    #[error("it has version {0}, which a later release has written")]
+    Newer(u32),
+    #[error("it is damaged")]
+    Damaged,
+}
+
+impl Unreadable {
+    /// Says what is wrong with the `ConfigMap`, and the way out.
+    pub fn describe(&self, map: &ObjectMeta) -> String {
+        let [namespace, name] = [&map.namespace, &map.name].map(|it| it.as_deref().unwrap_or_default());
+        let import = import_command(namespace, consents_to(map).unwrap_or_default(), name);
+        let upgrade = if *self == Self::Damaged {
+            ""
+        } else {
+            " Upgrade the operator again, or discard it."
+        };
+        format!(
+            "ConfigMap {name} gets no published values, because its annotation {DEPLOYS_ANNOTATION} cannot be read: \
+             {self}.{upgrade} To discard it, first publish any content that is missing with `{import}`, and then run: \
+             kubectl -n {namespace} annotate configmap {name} {DEPLOYS_ANNOTATION}-"
+        )
+    }
+}
+
+fn decompress(text: &str) -> Option<Vec<u8>> {
+    let (compressed, mut json) = (STANDARD.decode(text).ok()?, Vec::new());
+    let mut decoder = GzDecoder::new(compressed.as_slice()).take(MAX_JSON_BYTES as u64);
+    decoder.read_to_end(&mut json).ok()?;
+    Some(json)
+}
 
 /// How much has fitted into the annotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,18 +82,25 @@ pub enum Stored {
 }
 
 impl Deploys {
-    pub(super) fn decode(metadata: &ObjectMeta) -> Option<Self> {
-        let compressed = STANDARD.decode(annotation(metadata, DEPLOYS_ANNOTATION)?).ok()?;
-        let mut json = Vec::new();
-        let mut decoder = GzDecoder::new(compressed.as_slice()).take(MAX_JSON_BYTES as u64);
-        decoder.read_to_end(&mut json).ok()?;
-        serde_json::from_slice(&json).ok()
+    /// Returns `None` if there is no annotation.
+    pub(crate) fn decode(metadata: &ObjectMeta) -> Result<Option<Self>, Unreadable> {
+        let Some(text) = annotation(metadata, DEPLOYS_ANNOTATION) else {
+            return Ok(None);
+        };
+        let json = decompress(text).ok_or(Unreadable::Damaged)?;
+        match serde_json::from_slice::<Versioned<IgnoredAny>>(&json) {
+            Ok(Versioned { version, .. }) if version > FORMAT_VERSION => Err(Unreadable::Newer(version)),
+            Ok(_) | Err(_) => serde_json::from_slice(&json).map(Some).map_err(|_| Unreadable::Damaged),
+        }
     }
 
     fn encode(&self, files: &BTreeSet<&FileId>) -> Option<String> {
-        let stored = Self {
-            known: self.known.only(files),
-            ..self.clone()
+        let stored = Versioned {
+            version: FORMAT_VERSION,
+            fields: Self {
+                known: self.known.only(files),
+                ..self.clone()
+            },
         };
         let json = serde_json::to_vec(&stored)
             .ok()
@@ -57,23 +112,29 @@ impl Deploys {
         Some(STANDARD.encode(compressed))
     }
 
-    pub fn read(map: &ConfigMap) -> Self {
-        let mut deploys = Self::decode(&map.metadata).unwrap_or_else(|| Self {
+    pub fn read(map: &ConfigMap) -> Result<Self, Unreadable> {
+        let mut deploys = Self::decode(&map.metadata)?.unwrap_or_else(|| Self {
             manifest: baseline::read(&map.metadata),
             ..Self::default()
         });
         deploys.content = deploys.learn(map);
-        deploys
+        Ok(deploys)
     }
 
     /// Returns the deploy that pods of new templates get, unless an update that admission has missed has replaced it.
+    /// Without a readable one, they get the `ConfigMap` itself.
     pub fn find_pending(map: &ConfigMap) -> Option<Deploy> {
-        Self::decode(&map.metadata)?.pending.filter(|_| !is_overwritten(map))
+        Self::decode(&map.metadata)
+            .ok()??
+            .pending
+            .filter(|_| !is_overwritten(map))
     }
 
     /// Like [`Self::read`], but spares a `ConfigMap` that has no deploys the digests of its files.
-    pub fn read_if_any(map: &ConfigMap) -> Option<Self> {
-        annotation(&map.metadata, DEPLOYS_ANNOTATION).map(|_| Self::read(map))
+    pub fn read_if_any(map: &ConfigMap) -> Result<Option<Self>, Unreadable> {
+        annotation(&map.metadata, DEPLOYS_ANNOTATION)
+            .map(|_| Self::read(map))
+            .transpose()
     }
 
     /// Gives `map` the content and this state. Without room for the state, it stays marked as overwritten, so that the
@@ -183,7 +244,11 @@ fn is_patched_by_helm(metadata: &ObjectMeta) -> bool {
 }
 
 pub(crate) fn restore_helm_annotation(metadata: &mut ObjectMeta) {
-    if let Some(value) = Deploys::decode(metadata).and_then(|deploys| deploys.helm_namespace) {
+    if let Some(value) = Deploys::decode(metadata)
+        .ok()
+        .flatten()
+        .and_then(|deploys| deploys.helm_namespace)
+    {
         let annotations = metadata.annotations.get_or_insert_default();
         annotations.entry(HELM_NAMESPACE_ANNOTATION.to_owned()).or_insert(value);
     }

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
-use super::edits::{IGNORED_ANNOTATION, ignored_changes};
+use super::edits::{IGNORED_ANNOTATION, read_ignored_changes};
 use super::{Deploy, Deploys, Obstacle, Phase, Update};
 use crate::config_map::{consents_to, import_command};
 use crate::text::escape_unprintable;
@@ -22,7 +22,13 @@ pub struct DeployPreview {
 
 /// Merges what the manifest `rendered` has changed since the last deploy into `stored`.
 pub fn preview_deploy(stored: &ConfigMap, rendered: &ConfigMap) -> DeployPreview {
-    let mut deploys = Deploys::read(stored);
+    let Ok(mut deploys) = Deploys::read(stored) else {
+        // Admission lets it through as it is.
+        return DeployPreview {
+            map: rendered.clone(),
+            conflicts: Vec::new(),
+        };
+    };
     let update = Update {
         manifest: deploys.learn(rendered),
         hand_edit: None,
@@ -43,18 +49,26 @@ pub fn deploy_status(metadata: &ObjectMeta) -> Option<DeployStatus> {
     let name = metadata.name.as_deref().unwrap_or_default();
     let namespace = metadata.namespace.as_deref().unwrap_or_default();
     let import = import_command(namespace, consents_to(metadata)?, name);
-    let deploys = Deploys::decode(metadata).unwrap_or_default();
-    let ignored: Vec<_> = ignored_changes(metadata).into_keys().collect();
-    let (state, message) = if ignored.is_empty() {
-        let (state, predicate) = describe(&deploys, &import)?;
-        (state, format!("the deploy of ConfigMap {name} {predicate}"))
-    } else {
-        let message = format!(
-            "a deploy or edit of ConfigMap {name} has changed {}, which was ignored. Dismiss it with `kubectl -n {namespace} \
-             annotate configmap {name} {IGNORED_ANNOTATION}-`, or submit it for review: {import}",
-            list_keys(&ignored)
-        );
-        (DeployState::Ignored, message)
+    let dismiss = format!("Dismiss it with `kubectl -n {namespace} annotate configmap {name} {IGNORED_ANNOTATION}-`");
+    let ignored = read_ignored_changes(metadata).map(|changes| changes.into_keys().collect::<Vec<_>>());
+    let (state, message) = match (Deploys::decode(metadata), ignored) {
+        (Err(unreadable), _) => (DeployState::Refused, unreadable.describe(metadata)),
+        (Ok(deploys), Some(keys)) if keys.is_empty() => {
+            let (state, predicate) = describe(&deploys?, &import)?;
+            (state, format!("the deploy of ConfigMap {name} {predicate}"))
+        }
+        (Ok(_), Some(keys)) => {
+            let message = format!(
+                "a deploy or edit of ConfigMap {name} has changed {}, which was ignored. {dismiss}, or submit it for \
+                 review: {import}",
+                list_keys(&keys)
+            );
+            (DeployState::Ignored, message)
+        }
+        (Ok(_), None) => {
+            let message = format!("the record of an ignored edit of ConfigMap {name} cannot be read. {dismiss}");
+            (DeployState::Ignored, message)
+        }
     };
     Some(DeployStatus {
         config_map_name: name.to_owned(),

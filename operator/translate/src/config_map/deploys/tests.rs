@@ -11,10 +11,12 @@ use serde_json::{Map, Value, json};
 
 use super::encoding::HELM_NAMESPACE_ANNOTATION;
 use super::files::{content_of, set_content};
-use super::{Conflicts, Content, DEPLOYS_ANNOTATION, Deploys, Event, Stored};
+use super::{Conflicts, Content, DEPLOYS_ANNOTATION, Deploys, Event, Stored, Unreadable};
 use crate::adoption::{self, LAST_APPLIED_ANNOTATION};
 
 const DEPLOYER: &str = "helm";
+/// `{"version":2,"pending":[]}`, compressed.
+const OF_VERSION_2: &str = "H4sIAAAAAAACA6tWKkstKs7Mz1OyMtJRKkjNS8nMS1eyio6tBQDP0f7VGgAAAA==";
 
 #[derive(Clone, Copy, Debug)]
 enum Arrival {
@@ -72,7 +74,7 @@ fn store(mut deploys: Deploys, map: &mut ConfigMap) -> Stored {
 
 /// Returns `None` unless `attempted` is a new deploy.
 fn admit(map: &mut ConfigMap, mut attempted: ConfigMap, arrival: Arrival) -> Option<(Conflicts, Stored)> {
-    let mut deploys = Deploys::read(map);
+    let mut deploys = Deploys::read(map).expect("it is readable");
     let update = deploys.interpret(&map.metadata, &attempted, DEPLOYER);
     adoption::restore(&mut attempted, map);
     *map = attempted;
@@ -97,7 +99,7 @@ fn apply(map: &mut ConfigMap, manifest: &Content, arrival: Arrival) -> Option<(C
 
 /// Writes what the nodes serve, as the operator does.
 fn project(map: &mut ConfigMap, served: &Content, permanent: &Content) {
-    let mut deploys = Deploys::read(map);
+    let mut deploys = Deploys::read(map).expect("it is readable");
     set_content(map, deploys.with_unrecorded(served.clone()));
     let permanent = deploys.with_unrecorded(permanent.clone());
     deploys.on(Event::Projected { map, permanent });
@@ -105,7 +107,7 @@ fn project(map: &mut ConfigMap, served: &Content, permanent: &Content) {
 }
 
 fn is_pending(map: &ConfigMap) -> bool {
-    Deploys::read(map).pending.is_some()
+    Deploys::read(map).expect("it is readable").pending.is_some()
 }
 
 #[test]
@@ -148,7 +150,10 @@ fn removal_of_a_key_is_told_from_its_repeat_and_its_rollback() {
         admit(&mut map, attempted, Arrival::AtOnce);
         project(&mut map, &published, &published);
         assert_eq!(content_of(&map), remaining);
-        let record = Deploys::read(&map).record_for(published.clone()).expect("a record");
+        let record = Deploys::read(&map)
+            .expect("it is readable")
+            .record_for(published.clone())
+            .expect("a record");
         assert!(record.files.keys().eq(["b"]) && record.files["b"].content.is_none());
     }
 }
@@ -159,7 +164,9 @@ fn update_of_metadata_does_not_roll_a_pending_deploy_back() {
     apply(&mut map, &files(&[("a", "2")]), Arrival::Pending);
     let attempted = annotated(&map, "team", "shop");
     for manager in ["kubectl-annotate", "kubectl-edit", "kubectl-patch", ""] {
-        let update = Deploys::read(&map).interpret(&map.metadata, &attempted, manager);
+        let update = Deploys::read(&map)
+            .expect("it is readable")
+            .interpret(&map.metadata, &attempted, manager);
         assert!(update.is_none(), "{manager}");
     }
 }
@@ -208,23 +215,47 @@ fn file_of_a_mebibyte_cannot_be_pending_but_is_kept_and_recorded() {
     project(&mut map, &old, &old);
     assert!(json!(map.annotations()).to_string().len() < 256 * 1024);
     assert!(content_of(&map).eq(&new), "the deploy was reverted");
-    let record = Deploys::read(&map).record_for(old).expect("a record");
+    let record = Deploys::read(&map)
+        .expect("it is readable")
+        .record_for(old)
+        .expect("a record");
     assert_eq!(record.files["a"].before, Some(Digest::of(text.as_bytes())));
     assert!(record.files["a"].content.iter().eq(new.values()));
 }
 
 #[test]
-fn garbage_in_the_annotation_falls_back_to_the_baseline() {
-    let mut intact = adopted(&files(&[("a", "1"), ("b", "1")]));
-    let hotfixed = files(&[("a", "1"), ("b", "fix")]);
-    project(&mut intact, &hotfixed, &hotfixed);
+fn unreadable_annotation_is_reported_and_left_alone() {
+    let mut intact = adopted(&files(&[("a", "1")]));
+    apply(&mut intact, &files(&[("a", "2")]), Arrival::Pending);
     let truncated = &intact.annotations()[DEPLOYS_ANNOTATION][..40];
     let compressed_nothing = "H4sIAAAAAAAAAwMAAAAAAAAAAAA=";
-    for garbage in ["", "¿no base64?", "e30=", compressed_nothing, truncated] {
-        let mut map = annotated(&intact, DEPLOYS_ANNOTATION, garbage);
-        assert!(adoption::deploy_status(&map.metadata).is_none(), "{garbage}");
-        apply(&mut map, &files(&[("a", "2"), ("b", "1")]), Arrival::AtOnce);
-        assert_eq!(content_of(&map), files(&[("a", "2"), ("b", "fix")]), "{garbage}");
-        assert!(Deploys::read(&map).has_unrecorded(), "{garbage}");
+    let damaged = ["", "¿no base64?", "e30=", compressed_nothing, truncated].map(|text| (text, Unreadable::Damaged));
+    for (text, cause) in damaged.into_iter().chain([(OF_VERSION_2, Unreadable::Newer(2))]) {
+        let stored = annotated(&intact, DEPLOYS_ANNOTATION, text);
+        assert_eq!(Deploys::read(&stored), Err(cause), "{text}");
+        let status = adoption::deploy_status(&stored.metadata).expect("a status");
+        assert!(
+            status.state.has_failed() && status.message.contains("confman.io/deploys-"),
+            "{text}"
+        );
+        let mut map = stored.clone();
+        adoption::record_ignored_changes(&mut map, &with_content(&stored, &files(&[("a", "3")])));
+        adoption::forget_published_changes(&mut map);
+        assert_eq!(map, stored);
+        adoption::release(&mut map.metadata);
+        assert_eq!(map.annotations()[DEPLOYS_ANNOTATION], text);
     }
+}
+
+#[test]
+fn unreadable_ignored_edit_is_reported_and_left_alone() {
+    let mut map = adopted(&files(&[("a", "1")]));
+    let attempted = with_content(&map, &files(&[("a", "2")]));
+    adoption::record_ignored_changes(&mut map, &attempted);
+    let stored = annotated(&map, adoption::IGNORED_ANNOTATION, "{\"a\":");
+    let mut map = stored.clone();
+    adoption::forget_published_changes(&mut map);
+    assert_eq!(map, stored);
+    let status = adoption::deploy_status(&map.metadata).expect("a status");
+    assert!(status.message.contains("cannot be read"), "{}", status.message);
 }

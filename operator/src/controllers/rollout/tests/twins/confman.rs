@@ -368,12 +368,13 @@ impl Confman {
 /// Describes `map` in one line: its name, its edited settings, its deploy, and a digest of all its fields.
 fn summarise(map: &ConfigMap) -> String {
     let mut whole = map.clone();
-    // The compressed form depends on the version of a library.
+    // The compressed form depends on a library, and the version of the format is the same in every write.
     if let Some(text) = whole.annotations_mut().get_mut("confman.io/deploys") {
         let compressed = base64::engine::general_purpose::STANDARD.decode(&text).expect("base64");
         text.clear();
         let mut decoder = flate2::read::GzDecoder::new(compressed.as_slice());
         decoder.read_to_string(text).expect("gzip");
+        *text = text.replacen(r#""version":1,"#, "", 1);
     }
     whole.annotations_mut().remove("confman.io/original-metadata");
     let name = map.name_any();

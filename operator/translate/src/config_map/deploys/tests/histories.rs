@@ -82,7 +82,7 @@ impl History {
             .map(|_| ((FILES[self.below(FILES.len())], NAMES[self.below(NAMES.len())]), number))
             .collect();
         // Deploys that are joined no longer know the hotfixes between them.
-        if Deploys::read(&self.map).unrecorded.len() == MAX_UNRECORDED {
+        if Deploys::read(&self.map).expect("it is readable").unrecorded.len() == MAX_UNRECORDED {
             self.set_switches(Settings::new());
             self.record();
         }
@@ -125,7 +125,7 @@ impl History {
 
     fn finish_pending(&mut self) {
         self.trace.push("finish".to_owned());
-        let mut deploys = Deploys::read(&self.map);
+        let mut deploys = Deploys::read(&self.map).expect("it is readable");
         if let Some(pending) = deploys.pending.clone() {
             deploys.on(Event::Finished(pending));
         }
@@ -153,7 +153,7 @@ impl History {
 
     fn record(&mut self) {
         self.trace.push("record".to_owned());
-        let mut deploys = Deploys::read(&self.map);
+        let mut deploys = Deploys::read(&self.map).expect("it is readable");
         let mut files = render(&self.published);
         for (key, file) in deploys
             .record_for(files.clone())
@@ -173,7 +173,7 @@ impl History {
     fn check(&self) {
         let expected = overlay(&self.permanent, &self.switches);
         assert_eq!(content_of(&self.map), render(&expected), "{:#?}", self.trace);
-        let (mut deploys, mut copy) = (Deploys::read(&self.map), self.map.clone());
+        let (mut deploys, mut copy) = (Deploys::read(&self.map).expect("it is readable"), self.map.clone());
         assert_eq!(deploys.pending.is_none(), self.pending.is_empty(), "{:#?}", self.trace);
         if let Some(pending) = deploys.pending.clone() {
             deploys.fill_with(&pending, &mut copy);

@@ -52,7 +52,7 @@ impl Confman {
                 continue;
             };
             let mut found = ObservedMap {
-                deploys: Deploys::read(&map),
+                deploys: Deploys::read(&map).expect("it is readable"),
                 backup: Self::read_backup(kubernetes, &name),
                 standing: Standing::of(&self.owner, &map),
                 store: None,

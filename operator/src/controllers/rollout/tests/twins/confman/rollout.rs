@@ -77,7 +77,7 @@ impl Confman {
             found
                 .contents
                 .entry(changes.clone())
-                .or_insert_with(|| Ok(files().into()));
+                .or_insert_with(|| files().map(Into::into));
         };
         for view in &state.stage_views {
             render(&mut found, &view.changes);
