@@ -61,12 +61,27 @@ pub async fn list(client: &Client, namespace: &str) -> kube::Result<Vec<User>> {
             other => users.extend(other?),
         }
     }
+    inline_templates(&mut users);
     users.retain(|user| !user.config_maps.is_empty());
     Ok(users)
 }
 
-/// Like [`list`], but keeps the error of each kind, and the objects that name no `ConfigMap`, such as a `Rollout` with a
-/// `workloadRef`.
+/// Gives each `Rollout` with a `workloadRef` the pod template of its Deployment, if that is among `users`.
+#[doc(hidden)]
+pub fn inline_templates(users: &mut [User]) {
+    for position in 0..users.len() {
+        let rollout = Some(&users[position]).filter(|user| user.kind == ARGO_ROLLOUT);
+        if let Some(mut rollout) = rollout.and_then(User::to_workload)
+            && let Some(owner) = rollout.template_owner()
+            && let Some(deployment) = users.iter().find(|user| user.to_string() == owner.to_string())
+        {
+            rollout.inline_template(&deployment.object);
+            users[position] = User::new(ARGO_ROLLOUT, rollout.object);
+        }
+    }
+}
+
+/// Like [`list`], but keeps the error of each kind, and each object as it is stored, even if it names no `ConfigMap`.
 pub async fn list_by_kind(client: &Client, namespace: &str) -> Vec<(ApiResource, kube::Result<Vec<User>>)> {
     let resources = resources();
     let mut requests = Vec::new();
@@ -98,6 +113,11 @@ pub async fn get_owner(
     kind: &str,
     name: &str,
 ) -> kube::Result<Option<DynamicObject>> {
+    if let Some(kind) = workload::parse_kind(kind) {
+        let name = name.to_owned();
+        let found = get_workload(client, namespace, &WorkloadRef { kind, name }).await?;
+        return Ok(found.map(|found| found.object));
+    }
     match resources().into_iter().find(|resource| resource.kind == kind) {
         Some(resource) => get(client, namespace, &resource, name).await,
         None => Ok(None),

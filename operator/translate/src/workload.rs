@@ -19,6 +19,9 @@ use serde_json::{Value, json};
 pub use self::origin::{Origin, owns};
 pub use self::strategy::UpdateBlocker;
 
+/// Not a field of Argo Rollouts: [`Workload::inline_template`] notes here which generation of the Deployment it has read.
+const REFERENCED_GENERATION: &str = "generation";
+
 pub const KINDS: [WorkloadKind; 4] = [
     WorkloadKind::Deployment,
     WorkloadKind::StatefulSet,
@@ -108,6 +111,7 @@ impl Workload {
     pub fn inline_template(&mut self, deployment: &DynamicObject) {
         let (own, referenced) = (&mut self.object.data["spec"], &deployment.data["spec"]);
         own["template"] = referenced["template"].clone();
+        own["workloadRef"][REFERENCED_GENERATION] = json!(deployment.metadata.generation);
         if own["selector"].is_null() {
             own["selector"] = referenced["selector"].clone();
         }
@@ -148,8 +152,12 @@ impl Replicas {
         let count = |names: [&str; 2]| names.into_iter().find_map(|name| number(&status[name])).unwrap_or(0);
         // Argo Rollouts has the generation as text.
         let generation = |value: &Value| value.as_i64().or_else(|| value.as_str()?.parse().ok());
+        let observed_template = generation(&status["workloadObservedGeneration"]);
+        let is_template_observed =
+            observed_template.is_none() || observed_template >= generation(&spec["workloadRef"][REFERENCED_GENERATION]);
         Self {
-            is_observed: generation(&status["observedGeneration"]) >= workload.metadata.generation,
+            is_observed: is_template_observed
+                && generation(&status["observedGeneration"]) >= workload.metadata.generation,
             desired: number(&spec["replicas"])
                 .or_else(|| number(&status["desiredNumberScheduled"]))
                 .unwrap_or(1),

@@ -121,3 +121,68 @@ fn is_only_restarting(owner: &ConfigNamespace, workload: &Workload) -> bool {
         is_restarting && !status.was_updating && status.template == Some(digest)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+    use k8s_openapi::api::core::v1::ConfigMap;
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+    use crate::config_map::deploys::{Deploys, Event};
+    use crate::users::inline_templates;
+
+    fn owner() -> ConfigNamespace {
+        let mut progress = WatchProgress::default();
+        progress.rollout.get_or_insert_default().had_pod_admission = true;
+        let status = json!({"kind": "Rollout", "name": "web", "state": "Delivered", "updated": 2, "desired": 2,
+            "restart": {"values": ""}});
+        progress.workloads.push(from_value(status).expect("a status"));
+        let owner = json!({"metadata": {}, "spec": {"clusterRef": {"name": "demo"}, "path": "/shop"},
+            "status": {"watchProgress": progress}});
+        from_value(owner).expect("a namespace")
+    }
+
+    /// A `Rollout` that has observed the first generation of its Deployment, which now has `image`.
+    fn referring_rollout(image: &str, generation: i64) -> Surroundings {
+        let spec =
+            json!({"containers": [{"name": "a", "image": image, "envFrom": [{"configMapRef": {"name": "web"}}]}]});
+        let deployment = json!({"metadata": {"name": "template", "generation": generation},
+            "spec": {"replicas": 0, "template": {"spec": spec}}, "status": {"observedGeneration": generation}});
+        let rollout = json!({"metadata": {"name": "web", "generation": 1},
+            "spec": {"replicas": 2, "workloadRef": {"kind": "Deployment", "name": "template"}},
+            "status": {"observedGeneration": "1", "workloadObservedGeneration": "1", "replicas": 2,
+                "updatedReplicas": 2, "readyReplicas": 2}});
+        let to_user = |(kind, object): (&str, Value)| User::new(kind, from_value(object).expect("an object"));
+        let mut users = [("Deployment", deployment), ("Rollout", rollout)].map(to_user);
+        inline_templates(&mut users);
+        Surroundings {
+            users: users.into(),
+            is_operator_running: true,
+            has_canary_label: true,
+        }
+    }
+
+    #[test]
+    fn rollout_with_a_workload_ref_gets_a_canary_unless_its_template_is_new() {
+        let settled = referring_rollout("app:1", 1);
+        let templates = settled.check(&owner(), "web", None, "").expect("it gets a canary");
+        let (mut deploys, map) = (Deploys::default(), ConfigMap::default());
+        let update = deploys.read_update(&map, "helm");
+        let (deploy, _) = deploys.prepare(&update, None, Timestamp::UNIX_EPOCH);
+        deploys.on(Event::Postponed(deploy, templates));
+        let pending = deploys.pending().expect("it is pending");
+        assert_eq!(
+            Users::of("web", &settled.users).progress(pending),
+            Progress::NoNewTemplate
+        );
+
+        // Argo Rollouts has yet to notice, so its numbers are still those of the old template.
+        let changed = referring_rollout("app:2", 2);
+        assert_eq!(Users::of("web", &changed.users).progress(pending), Progress::Updating);
+        assert!(matches!(
+            changed.find_obstacle(&owner(), "web"),
+            Some(NoCanary::Updating(_))
+        ));
+    }
+}

@@ -25,7 +25,9 @@ const KNOWN_OWNERS: [&str; 5] = ["CronJob", "DaemonSet", "Job", "ReplicaSet", "S
 #[derive(Default)]
 pub(super) struct Consumers {
     found: Vec<User>,
-    /// The `Rollout`s that refer to a Deployment, each with its pod template.
+    /// Like `found`, but each `Rollout` that refers to a Deployment has its pod template.
+    resolved: Vec<User>,
+    /// Those `Rollout`s.
     rollouts: Vec<Workload>,
     /// The resources that the user may not list.
     forbidden: Vec<String>,
@@ -70,7 +72,7 @@ impl Consumers {
 
     /// Leaves out the Jobs and pods that a workload stands for.
     pub(super) fn users(&self) -> &[User] {
-        &self.found
+        &self.resolved
     }
 
     pub(super) fn workloads(&self) -> impl Iterator<Item = Workload> {
@@ -78,16 +80,11 @@ impl Consumers {
     }
 
     pub(super) fn resolve_rollouts(&mut self) {
-        let workloads: Vec<_> = self.workloads().collect();
-        for workload in &workloads {
-            if let Some(owner) = workload.template_owner()
-                && let Some(deployment) = workloads.iter().find(|it| it.reference() == owner)
-            {
-                let mut rollout = workload.clone();
-                rollout.inline_template(&deployment.object);
-                self.rollouts.push(rollout);
-            }
-        }
+        self.resolved.clone_from(&self.found);
+        users::inline_templates(&mut self.resolved);
+        self.rollouts = self.resolved.iter().filter_map(User::to_workload).collect();
+        self.rollouts
+            .retain(|it| it.template_owner().is_some() && !it.lacks_template());
     }
 
     /// Returns the `Rollout` with its pod template, if `workload` is at either end of a `workloadRef`.
