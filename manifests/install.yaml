@@ -861,8 +861,8 @@ spec:
                     type: array
                   autoUndo:
                     description: |-
-                      Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
-                      within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
+                      Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails,
+                      until `maxUndoWindow` has passed. A request opts out with `undoWindow: 0s`. Turning it off needs
                       approval. Default: inherited, else false.
                     nullable: true
                     type: boolean
@@ -3186,7 +3186,7 @@ spec:
             properties:
               autoUndo:
                 description: |-
-                  Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.
+                  Undo an edit automatically if its rollout or watch fails. Changing it replaces an open request.
                   Default: `workflow.autoUndo`.
                 type: boolean
               availableFor:
@@ -3855,8 +3855,8 @@ spec:
                         type: array
                       autoUndo:
                         description: |-
-                          Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
-                          within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
+                          Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails,
+                          until `maxUndoWindow` has passed. A request opts out with `undoWindow: 0s`. Turning it off needs
                           approval. Default: inherited, else false.
                         nullable: true
                         type: boolean
@@ -6268,7 +6268,7 @@ spec:
                 nullable: true
                 type: string
               autoUndo:
-                description: 'Undo the change automatically if its rollout or watch fails within the undo window. Default: `workflow.autoUndo`.'
+                description: 'Undo the change automatically if its rollout or watch fails. Default: `workflow.autoUndo`.'
                 type: boolean
               availableFor:
                 description: |-
@@ -6713,7 +6713,7 @@ spec:
               effective:
                 description: |-
                   The keys whose old or new value is inherited, such as `timeout: 30 (from /environments) → 3`. Secrets are masked.
-                  After 50 keys, a last line counts the rest.
+                  Also the keys for which pods may have a temporary or canary value. After 50 keys, a last line counts the rest.
                 items:
                   maxLength: 2048
                   type: string
@@ -7267,6 +7267,10 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]
+  # Where pods may still mount the copy of a ConfigMap that is projected no longer.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [list]
   # Whether pod admission is on.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]

@@ -9,6 +9,7 @@ pub(crate) mod first_values;
 mod hand_over;
 pub(crate) mod hold;
 pub(crate) mod plan;
+pub(crate) mod release;
 pub(crate) mod source;
 pub(crate) mod sync;
 mod users;
@@ -163,7 +164,8 @@ pub(crate) async fn delete_unused(
                 continue;
             }
         };
-        Box::pin(keep(&writer, &name))
+        let is_used = |copy: &str| users.as_ref().is_none_or(|users| users.contains_key(copy));
+        Box::pin(keep(&writer, &name, is_used))
             .await
             .map_err(Error::kubernetes("keep a ConfigMap"))?;
         let note = format!("ConfigMap {name} gets no further values, and is not deleted because {reason}");
@@ -186,11 +188,12 @@ pub(crate) async fn delete_unless_used(namespace: &str, name: &str, context: &Co
 
 /// Lets the `ConfigMap` `name` outlive its projection. Unless it was adopted, it keeps its annotations, so that the
 /// projection can be restored.
-async fn keep(writer: &Writer, name: &str) -> kube::Result<()> {
+async fn keep(writer: &Writer, name: &str, is_used: impl Fn(&str) -> bool) -> kube::Result<()> {
     let Some(mut map) = writer.read(name).await? else {
         return Ok(());
     };
     if adoption::is_adopted(&map.metadata) {
+        release::finish_deploy(&mut map, is_used);
         adoption::release_keeping_consent(&mut map.metadata);
         backup::delete(writer, name).await?;
     } else if map.metadata.owner_references.take().is_none() {

@@ -1,6 +1,6 @@
 //! Background tasks that run alongside the controllers.
 
-mod abandoned_canaries;
+mod abandoned_copies;
 pub mod expiry;
 pub mod follow;
 mod guards;

@@ -47,6 +47,10 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]
+  # Where pods may still mount the copy of a ConfigMap that is projected no longer.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [list]
   # Whether pod admission is on.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]

@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::runtime::context::Context;
 
 /// The metadata of the original, as JSON. On the backup itself, its labels would make deployers and sidecars act on it.
-const METADATA_ANNOTATION: &str = "confman.io/original-metadata";
+pub(super) const METADATA_ANNOTATION: &str = "confman.io/original-metadata";
 
 /// Whatever exists under the name of a backup.
 #[derive(Default)]

@@ -2,8 +2,8 @@
 //! objects, and withdraws or releases those whose object is gone. This needs no finalizers, and also catches deletions
 //! that the operator did not observe.
 //!
-//! The same loop updates the object metrics, grants port-forward access, removes expired requests and ends the canaries
-//! of deleted objects.
+//! The same loop updates the object metrics, grants port-forward access, removes expired requests and releases the
+//! copies of `ConfigMap`s that are projected no longer.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Resource, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use super::abandoned_canaries::AbandonedCanaries;
+use super::abandoned_copies::AbandonedCopies;
 use super::{expiry, port_forward};
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, has_recorded_id};
@@ -35,7 +35,7 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
     if stop.run_until_cancelled(context.stores().wait_until_ready()).await != Some(true) {
         return;
     }
-    let mut canaries = AbandonedCanaries::default();
+    let mut copies = AbandonedCopies::default();
     let mut grants = port_forward::Grants::new();
     while sleep_unless_stopped(SWEEP_INTERVAL, &stop).await {
         context.evict_deleted_objects();
@@ -48,9 +48,9 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
             if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
                 continue;
             }
-            sweep_cluster(&context, &cluster, &mut canaries, &mut grants).await;
+            sweep_cluster(&context, &cluster, &mut copies, &mut grants).await;
         }
-        canaries.sweep(&context).await;
+        copies.sweep(&context).await;
     }
 }
 
@@ -121,7 +121,7 @@ where
 async fn sweep_cluster(
     context: &SharedContext,
     cluster: &ConfmanCluster,
-    canaries: &mut AbandonedCanaries,
+    copies: &mut AbandonedCopies,
     grants: &mut port_forward::Grants,
 ) {
     let log_failure = |action: &str, error: Error| {
@@ -140,7 +140,7 @@ async fn sweep_cluster(
             if let Err(error) = port_forward::grant_access(context, cluster, &namespaces, grants).await {
                 log_failure("grant port-forward access", error);
             }
-            if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces, canaries).await {
+            if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces, copies).await {
                 log_failure("release the namespaces of deleted objects", error);
             }
         }
@@ -208,7 +208,7 @@ async fn release_orphaned_namespaces(
     cluster: &ConfmanCluster,
     client: &OperatorClient,
     namespaces: Vec<internal::ConfigNamespace>,
-    canaries: &mut AbandonedCanaries,
+    copies: &mut AbandonedCopies,
 ) -> Result<(), Error> {
     for namespace in namespaces {
         let Some(claim) = namespace.claim else {
@@ -218,7 +218,7 @@ async fn release_orphaned_namespaces(
         let path = namespace.path;
         let command = ReleaseNamespace { path, claim };
         if release_unless_found(context, client, &command, |object| refers_to(object, cluster)).await? {
-            canaries.note_deletion_in(command.claim.kubernetes_namespace);
+            copies.note_deletion_in(command.claim.kubernetes_namespace);
         }
     }
     Ok(())

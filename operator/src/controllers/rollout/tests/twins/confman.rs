@@ -14,10 +14,9 @@ use confman_api::deploy::{DeployRequest, DeployedFile, FileContent};
 use confman_api::digest::Digest;
 use confman_api::ids::Timestamp;
 use confman_api::projection::{Projection, StoreHistory};
-use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PROJECTION_DIGEST_ANNOTATION};
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
 use confman_testing::builders::path;
 use confman_translate::adoption;
-use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::standing::{Standing, is_listed_as_adopted};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -29,6 +28,7 @@ use super::git::Git;
 use super::kubernetes::Kubernetes;
 use crate::config_map::backup::Backup;
 use crate::config_map::plan::ConfigMapWrite;
+use crate::config_map::release::{self, AbandonedCopy};
 use crate::config_map::{adopted, hold};
 use crate::controllers::delivery;
 use crate::controllers::rollout::tests::nodes::{Nodes, OWN_PATH, Publish};
@@ -340,18 +340,21 @@ impl Confman {
         }
     }
 
-    /// Gives each canary's copy the content of its original, and evicts one of its pods if that has differed.
+    /// Releases the copies of the deleted `ConfigNamespace`, and evicts one pod of each workload that has untested values.
     fn release_copies(&mut self, kubernetes: &mut Kubernetes) {
-        for (name, mut copy) in kubernetes.config_maps.clone() {
-            let original = CopyKind::parse(&name)
-                .filter(|(kind, _)| *kind == CopyKind::Canary)
-                .and_then(|(_, original)| kubernetes.config_maps.get(original));
-            if let Some(original) = original.filter(|original| original.data != copy.data) {
-                copy.data.clone_from(&original.data);
-                copy.annotations_mut().remove(PROJECTION_DIGEST_ANNOTATION);
-                self.put(kubernetes, copy);
-                self.untested.insert(name);
+        let maps = Vec::from_iter(kubernetes.config_maps.values().map(|map| map.metadata.clone()));
+        for AbandonedCopy { name, original, .. } in release::find_abandoned(&maps, &[]) {
+            self.delete_unless_used(kubernetes, &name);
+            let [copy, original] = [&name, &original].map(|name| kubernetes.config_maps.get(name).cloned());
+            let Some((copy, mut original)) = copy.zip(original) else {
+                continue;
+            };
+            if release::finish_deploy(&mut original, |used| used == name) {
+                self.write(kubernetes, ConfigMapWrite::store(original.clone()));
             }
+            self.untested
+                .extend(release::has_untested_values(&copy, &original).then_some(name));
+            self.write(kubernetes, release::plan_to_follow(&copy, &original));
         }
         for deployment in kubernetes.deployments.values_mut() {
             let mut pods = deployment.pods.iter();

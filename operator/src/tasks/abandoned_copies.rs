@@ -1,0 +1,299 @@
+//! Releases the copies of `ConfigMap`s that are projected no longer, as `config_map::release` plans it.
+//!
+//! Only pods with a canary's untested values are evicted, since nothing monitors them. The ledger is left alone, so a recreated
+//! `ConfigNamespace` continues with a new canary. A workload's only serving pod keeps its values until another serves, since
+//! the shared ones may be why none does.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_crds::{CANARY_LABEL, ConfigNamespace};
+use confman_translate::config_map::copies::CopyKind;
+use confman_translate::config_map::standing::{accepted_projections, has_deployer};
+use confman_translate::pod_template;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
+use kube::api::{ListParams, PostParams};
+use kube::{Api, ResourceExt as _};
+use serde_json::{Value, json};
+
+use crate::config_map;
+use crate::config_map::plan::ConfigMapWrite;
+use crate::config_map::release::{self, AbandonedCopy};
+use crate::config_map::writer::Writer;
+use crate::error::{Error, is_forbidden, with_causes};
+use crate::rollout_phase::has_rollouts;
+use crate::runtime::context::Context;
+
+/// What one sweep leaves for the next.
+#[derive(Default)]
+pub(super) struct AbandonedCopies {
+    /// The Kubernetes namespace, owner and name of each `ConfigMap` that may have copies. The end of its projection shows even
+    /// while its cluster cannot release a claim.
+    originals: BTreeSet<[String; 3]>,
+    /// The Kubernetes namespaces to look at, each with the copies whose pods remain to be evicted.
+    pending: BTreeMap<String, BTreeSet<String>>,
+    has_surveyed: bool,
+}
+
+impl AbandonedCopies {
+    pub(super) fn note_deletion_in(&mut self, namespace: String) {
+        self.pending.entry(namespace).or_default();
+    }
+
+    pub(super) async fn sweep(&mut self, context: &Context) {
+        self.note_ended_projections(context);
+        if !self.has_surveyed {
+            Box::pin(self.survey(context)).await;
+        }
+        for (namespace, mut untested) in std::mem::take(&mut self.pending) {
+            let is_done = match Box::pin(release_copies(&namespace, &mut untested, context)).await {
+                Ok(is_done) => is_done,
+                Err(error) => {
+                    tracing::warn!(
+                        namespace,
+                        error = with_causes(&error),
+                        "cannot release the copies of a ConfigMap"
+                    );
+                    false
+                }
+            };
+            if !is_done {
+                self.pending.insert(namespace, untested);
+            }
+        }
+    }
+
+    fn note_ended_projections(&mut self, context: &Context) {
+        let mut current = BTreeSet::new();
+        for owner in context.stores().namespaces.state_filter(may_have_copies) {
+            let (namespace, name) = (owner.namespace().unwrap_or_default(), owner.name_any());
+            for projection in accepted_projections(&owner) {
+                current.insert([namespace.clone(), name.clone(), projection.config_map_name.clone()]);
+            }
+        }
+        for [namespace, ..] in &self.originals - &current {
+            self.note_deletion_in(namespace);
+        }
+        self.originals = current;
+    }
+
+    /// Pods can keep a copy for longer than an operator runs. Only pod admission gives them one, which needs a label.
+    async fn survey(&mut self, context: &Context) {
+        let labelled = ListParams::default().labels(CANARY_LABEL);
+        let found = match &context.watched {
+            Some(namespace) => Ok(vec![namespace.clone()]),
+            None => {
+                let listed = Api::<Namespace>::all(context.client.clone())
+                    .list_metadata(&labelled)
+                    .await;
+                listed.map(|listed| listed.iter().map(|it| it.name_any()).collect())
+            }
+        };
+        self.has_surveyed = found.as_ref().map_or_else(is_forbidden, |_| true);
+        for namespace in found.unwrap_or_default() {
+            self.note_deletion_in(namespace);
+        }
+    }
+}
+
+fn may_have_copies(object: &ConfigNamespace) -> bool {
+    object
+        .status
+        .as_ref()
+        .is_some_and(|status| has_rollouts(status) || has_deployer(status))
+}
+
+/// Adds the copies with untested values to `untested`, and returns whether no pod refers to any abandoned copy.
+async fn release_copies(namespace: &str, untested: &mut BTreeSet<String>, context: &Context) -> Result<bool, Error> {
+    let copies = match find_abandoned(namespace, context).await {
+        // The operator has no access to a Kubernetes namespace that is deleted, or that never had projections.
+        Err(error) if is_forbidden(&error) => Vec::new(),
+        found => found.map_err(Error::kubernetes("list ConfigMaps"))?,
+    };
+    if copies.is_empty() {
+        return Ok(true);
+    }
+    let pod_api = context.namespaced_api::<Pod>(namespace);
+    let pods = list_unfinished(&pod_api)
+        .await
+        .map_err(Error::kubernetes("list pods"))?;
+    let used: BTreeSet<_> = pods.iter().flat_map(config_maps_of).collect();
+    untested.retain(|name| copies.iter().any(|copy| copy.name == *name));
+    let writer = Writer::new(&context.client, namespace);
+    for copy in &copies {
+        if !used.contains(&copy.name) {
+            Box::pin(config_map::delete_unless_used(namespace, &copy.name, context)).await?;
+        } else if matches!(copy.kind, CopyKind::Canary | CopyKind::Deploy) {
+            let followed = Box::pin(follow_original(&writer, copy, &pods, untested)).await;
+            followed.map_err(Error::kubernetes("write the copy of a ConfigMap"))?;
+        }
+    }
+    let evicted = Box::pin(evict_canaries(&pod_api, &pods, untested)).await;
+    evicted.map_err(Error::kubernetes("evict a pod"))?;
+    Ok(copies.iter().all(|copy| !used.contains(&copy.name)))
+}
+
+async fn find_abandoned(namespace: &str, context: &Context) -> kube::Result<Vec<AbandonedCopy>> {
+    let all = ListParams::default();
+    let maps = context
+        .namespaced_api::<ConfigMap>(namespace)
+        .list_metadata(&all)
+        .await?;
+    let maps: Vec<_> = maps.into_iter().map(|map| map.metadata).collect();
+    if release::find_abandoned(&maps, &[]).is_empty() {
+        return Ok(Vec::new());
+    }
+    // These are read after the copies, so that the owner of a new copy is among them.
+    let owners = context.namespaced_api::<ConfigNamespace>(namespace).list(&all).await?;
+    Ok(release::find_abandoned(&maps, &Vec::from_iter(&owners)))
+}
+
+async fn follow_original(
+    writer: &Writer,
+    abandoned: &AbandonedCopy,
+    pods: &[Pod],
+    untested: &mut BTreeSet<String>,
+) -> kube::Result<()> {
+    let (copy, original) = (
+        writer.read(&abandoned.name).await?,
+        writer.read(&abandoned.original).await?,
+    );
+    let Some((copy, mut original)) = copy.zip(original) else {
+        return Ok(());
+    };
+    if release::finish_deploy(&mut original, |name| name == abandoned.name) {
+        Box::pin(writer.write(ConfigMapWrite::store(original.clone()))).await?;
+    }
+    if release::has_untested_values(&copy, &original) {
+        untested.insert(abandoned.name.clone());
+        if is_indispensable(&abandoned.name, pods) {
+            return Ok(());
+        }
+    }
+    writer
+        .write_copy(release::plan_to_follow(&copy, &original), &original)
+        .await
+}
+
+fn config_maps_of(pod: &Pod) -> impl Iterator<Item = String> + use<> {
+    let references = pod_template::config_maps(&json!(pod));
+    references.into_iter().map(|reference| reference.name)
+}
+
+async fn list_unfinished(api: &Api<Pod>) -> kube::Result<Vec<Pod>> {
+    let unfinished = ListParams::default().fields("status.phase!=Succeeded,status.phase!=Failed");
+    Ok(api.list(&unfinished).await?.items)
+}
+
+/// Whether the only serving pod of a workload refers to `copy`.
+fn is_indispensable(copy: &str, pods: &[Pod]) -> bool {
+    let copies = BTreeSet::from([copy.to_owned()]);
+    pods.iter()
+        .any(|pod| is_canary(pod, &copies) && serves_alone(pod, pods))
+}
+
+fn serves_alone(pod: &Pod, pods: &[Pod]) -> bool {
+    let serving = pods
+        .iter()
+        .filter(|other| owner_uid(other) == owner_uid(pod) && is_serving(other));
+    is_serving(pod) && serving.count() == 1
+}
+
+/// Evicts the next of `pods` that refer to one of `copies`.
+async fn evict_canaries(api: &Api<Pod>, pods: &[Pod], copies: &BTreeSet<String>) -> kube::Result<()> {
+    let canaries: Vec<_> = pods.iter().filter(|pod| is_canary(pod, copies)).collect();
+    let mut result = Ok(());
+    for pod in next_to_evict(&canaries, pods) {
+        let name = pod.name_any();
+        let eviction = json!({
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": {"name": name},
+            "deleteOptions": {"preconditions": {"uid": pod.uid()}},
+        });
+        let response: kube::Result<Value> = api
+            .create_subresource("eviction", &name, &PostParams::default(), &eviction)
+            .await;
+        // One workload's disruption budget must not hold up the others.
+        if let Err(error) = response {
+            result = Err(error);
+        }
+    }
+    result
+}
+
+/// Nothing would replace a pod without an owner, so it does not count.
+fn is_canary(pod: &Pod, copies: &BTreeSet<String>) -> bool {
+    owner_uid(pod).is_some()
+        && pod.metadata.deletion_timestamp.is_none()
+        && config_maps_of(pod).any(|name| copies.contains(&name))
+}
+
+/// A stage can have most pods of a workload, so those that serve go one at a time, while all the others are ready.
+fn next_to_evict<'a>(canaries: &[&'a Pod], pods: &'a [Pod]) -> Vec<&'a Pod> {
+    let mut disrupted: BTreeSet<_> = pods.iter().filter(|pod| !is_serving(pod)).map(owner_uid).collect();
+    let mut next = Vec::new();
+    for &pod in canaries {
+        if !is_serving(pod) || (!serves_alone(pod, pods) && disrupted.insert(owner_uid(pod))) {
+            next.push(pod);
+        }
+    }
+    next
+}
+
+fn owner_uid(pod: &Pod) -> Option<&str> {
+    pod.owner_references().first().map(|owner| owner.uid.as_str())
+}
+
+fn is_serving(pod: &Pod) -> bool {
+    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
+    pod.metadata.deletion_timestamp.is_none()
+        && conditions.any(|found| found.type_ == "Ready" && found.status == "True")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const COPY: &str = "web-canary-0123456789ab";
+
+    fn pod(name: &str, config_map: &str, ready: &str) -> Pod {
+        let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "u"});
+        let pod = json!({"metadata": {"name": name, "ownerReferences": [owner]},
+            "spec": {"containers": [{"name": "a", "envFrom": [{"configMapRef": {"name": config_map}}]}]},
+            "status": {"conditions": [{"type": "Ready", "status": ready}]}});
+        serde_json::from_value(pod).expect("a pod")
+    }
+
+    fn evicted(pods: &[Pod]) -> Vec<String> {
+        let copies = BTreeSet::from([COPY.to_owned()]);
+        let canaries: Vec<_> = pods.iter().filter(|pod| is_canary(pod, &copies)).collect();
+        next_to_evict(&canaries, pods).into_iter().map(Pod::name_any).collect()
+    }
+
+    #[test]
+    fn serving_canaries_are_evicted_one_at_a_time() {
+        assert_eq!(
+            evicted(&[pod("a", "web", "True"), pod("b", COPY, "True"), pod("c", COPY, "True")]),
+            ["b"]
+        );
+        assert_eq!(
+            evicted(&[
+                pod("a", "web", "False"),
+                pod("b", COPY, "True"),
+                pod("c", COPY, "False")
+            ]),
+            ["c"]
+        );
+    }
+
+    #[test]
+    fn only_serving_pod_stays_and_keeps_its_copy() {
+        let canary = || pod("a", COPY, "True");
+        for pods in [vec![canary()], vec![canary(), pod("b", "web", "False")]] {
+            assert!(evicted(&pods).is_empty());
+            assert!(is_indispensable(COPY, &pods));
+        }
+        assert!(!is_indispensable(COPY, &[canary(), pod("b", "web", "True")]));
+        assert!(!is_indispensable(COPY, &[pod("a", COPY, "False")]));
+    }
+}
