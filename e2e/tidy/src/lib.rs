@@ -1,5 +1,6 @@
 //! Lints for the repository itself: dead files, file names, crate dependencies, imports, banned words, links,
-//! scripts, the nightly list and code that rustfmt skips. Run them with `cargo test --workspace --test tidy`.
+//! scripts, the nightly list, rules that have one place, and code that rustfmt skips.
+//! Run them with `cargo test --workspace --test tidy`.
 //!
 //! Each check is a function from the tracked files to findings, so its tests can supply a violation as text.
 
@@ -14,6 +15,7 @@ pub mod links;
 pub mod names;
 pub mod nightly;
 pub mod scripts;
+pub mod single_places;
 mod source;
 pub mod words;
 

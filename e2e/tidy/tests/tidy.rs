@@ -4,7 +4,7 @@ use std::process::Command;
 
 use confman_tidy::{
     self as tidy, Finding, cited_tests, dead_files, dependencies, formatting, imports, links, names, nightly, scripts,
-    words,
+    single_places, words,
 };
 
 #[test]
@@ -71,6 +71,11 @@ fn sibling_modules_have_no_import_cycle() -> anyhow::Result<()> {
     let root = tidy::repository_root();
     let roots = dependencies::Metadata::load(&root)?.roots(&root);
     tidy::expect_none(imports::check_cycles(&tidy::tracked_files(&root)?, &roots))
+}
+
+#[test]
+fn workloads_copies_and_writes_have_one_place() -> anyhow::Result<()> {
+    tidy::expect_none(single_places::check(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
 #[test]

@@ -68,13 +68,13 @@ pub(crate) struct OwnerIndex {
 }
 
 impl OwnerIndex {
-    pub(crate) fn set(&mut self, name: &str, owner: Option<&String>) {
+    pub(crate) fn set(&mut self, name: &str, owner: Option<&str>) {
         if let Some((name, previous)) = self.owner_by_name.remove_entry(name) {
             self.owners_and_names.remove(&(previous, name));
         }
         if let Some(owner) = owner {
-            self.owner_by_name.insert(name.to_owned(), owner.clone());
-            self.owners_and_names.insert((owner.clone(), name.to_owned()));
+            self.owner_by_name.insert(name.to_owned(), owner.to_owned());
+            self.owners_and_names.insert((owner.to_owned(), name.to_owned()));
         }
     }
 
@@ -93,7 +93,7 @@ mod tests {
     fn owner_index_follows_transfers_and_deletions() {
         let mut index = OwnerIndex::default();
         for (name, owner) in [("x", "a"), ("y", "a"), ("z", "a"), ("y", "ab")] {
-            index.set(name, Some(&owner.to_owned()));
+            index.set(name, Some(owner));
         }
         index.set("z", None);
         assert_eq!([index.names("a"), index.names("ab")], [["x"], ["y"]]);

@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use confman_crds::{ConfigNamespace, PROJECTION_OWNER_ANNOTATION};
+use confman_crds::ConfigNamespace;
 use confman_translate::adoption::backup_name;
+use confman_translate::config_map::owner_name;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
@@ -50,7 +51,7 @@ impl ConfigMapWatch<'_> {
             match event {
                 Ok(Event::Init) => (versions, index) = Default::default(),
                 Ok(Event::InitApply(map)) => {
-                    index.set(&map.name_any(), owner_name(&map));
+                    index.set(&map.name_any(), owner_name(&map.metadata));
                     versions.insert(map.name_any(), map.resource_version());
                 }
                 Ok(Event::InitDone) => {
@@ -59,7 +60,7 @@ impl ConfigMapWatch<'_> {
                     handlers.push(self.on_list(std::mem::take(&mut versions)).boxed());
                 }
                 Ok(Event::Apply(map)) => {
-                    self.set_owner(&map, owner_name(&map));
+                    self.set_owner(&map, owner_name(&map.metadata));
                     handlers.push(self.on_change(map).boxed());
                 }
                 Ok(Event::Delete(mut map)) => {
@@ -72,7 +73,7 @@ impl ConfigMapWatch<'_> {
         }
     }
 
-    fn set_owner(&self, map: &Metadata, owner: Option<&String>) {
+    fn set_owner(&self, map: &Metadata, owner: Option<&str>) {
         if let Some(index) = self.context.projections.owners.lock().get_mut(self.namespace) {
             index.set(&map.name_any(), owner);
         }
@@ -90,7 +91,7 @@ impl ConfigMapWatch<'_> {
 
     async fn on_change(&self, map: Metadata) {
         let name = map.name_any();
-        let owner = owner_name(&map).map(|owner| ObjectRef::new(owner).within(self.namespace));
+        let owner = owner_name(&map.metadata).map(|owner| ObjectRef::new(owner).within(self.namespace));
         if let Some(owner) = owner.and_then(|owner| self.context.stores().namespaces.get(&owner))
             && self.validate_cache(&owner, &map).await
             && !self.schema_names.lock().contains(&name)
@@ -100,7 +101,7 @@ impl ConfigMapWatch<'_> {
         let is_deleted = map.metadata.resource_version.is_none();
         let concerns = |used: &str| used == name || (is_deleted && backup_name(used) == name);
         let users = self.find_objects(|object| {
-            owner_name(&map) == object.metadata.name.as_ref() || config_map_names(object).any(concerns)
+            owner_name(&map.metadata) == object.metadata.name.as_deref() || config_map_names(object).any(concerns)
         });
         for object in users {
             self.triggers.trigger_rollouts(&object);
@@ -124,10 +125,6 @@ impl ConfigMapWatch<'_> {
         let store = &self.context.stores().namespaces;
         store.state_filter(|object| object.metadata.namespace.as_deref() == Some(self.namespace) && matches(object))
     }
-}
-
-fn owner_name(map: &Metadata) -> Option<&String> {
-    map.annotations().get(PROJECTION_OWNER_ANNOTATION)
 }
 
 /// Returns the names of the `ConfigMap`s that `object` projects into or reads its schema from.
