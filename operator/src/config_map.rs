@@ -164,7 +164,7 @@ pub(crate) async fn delete_unused(
                 continue;
             }
         };
-        let is_used = |copy: &str| users.as_ref().is_none_or(|users| users.contains_key(copy));
+        let is_used = |copy: &str| users.as_ref().is_some_and(|users| users.contains_key(copy));
         Box::pin(keep(&writer, &name, is_used))
             .await
             .map_err(Error::kubernetes("keep a ConfigMap"))?;

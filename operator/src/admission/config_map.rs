@@ -25,7 +25,7 @@ use super::lookup::ApiServerLookup;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
 use super::{deploy_copies, nodes, refusals};
-use crate::config_map::plan::plan_deploy_copy;
+use crate::config_map::plan::plan_copy;
 use crate::config_map::writer::Writer;
 use crate::error::is_forbidden;
 use crate::runtime::lease;
@@ -169,7 +169,7 @@ async fn read_surroundings(lookup: &ApiServerLookup, namespace: &str) -> Result<
 
 /// Creates the copy `name` of `shared` in a dry run, and returns the message with which a quota or policy denies that.
 async fn find_denial_of_copy(writer: Writer, shared: &ConfigMap, name: &str) -> Option<String> {
-    let write = plan_deploy_copy(shared, name, None);
+    let write = plan_copy(shared, name, None);
     match timeout(STEP_TIMEOUT, writer.dry_run().write_copy(write, shared)).await {
         Ok(Err(kube::Error::Api(status))) if status.code != 409 => Some(status.message),
         Ok(_) | Err(_) => None,

@@ -10,7 +10,7 @@ use confman_translate::users;
 use kube::Client;
 use kube::api::ObjectMeta;
 
-use crate::config_map::plan::plan_deploy_copy;
+use crate::config_map::plan::plan_copy;
 use crate::config_map::writer::Writer;
 use crate::names::is_valid_object_name;
 
@@ -39,7 +39,7 @@ pub(super) async fn provide_copy(
     if !is_valid_object_name(&name) || !reaches_pod(&pending, pod, owner.as_ref()) {
         return Ok(None);
     }
-    let write = plan_deploy_copy(&shared, &name, writer.read(&name).await?);
+    let write = plan_copy(&shared, &name, writer.read(&name).await?);
     match writer.write_copy(write, &shared).await {
         // It has just been written for another pod.
         Err(kube::Error::Api(status)) if status.code == 409 => Ok(Some(name)),
@@ -63,9 +63,7 @@ async fn refresh(client: &Client, namespace: &str, config_map: &str) -> kube::Re
     for name in copies {
         let existing = writer.read(&name).await?;
         if let Some(shared) = writer.read(config_map).await? {
-            writer
-                .write_copy(plan_deploy_copy(&shared, &name, existing), &shared)
-                .await?;
+            writer.write_copy(plan_copy(&shared, &name, existing), &shared).await?;
         }
     }
     Ok(())

@@ -3,6 +3,7 @@
 
 use confman_crds::{ConfigNamespace, PROJECTION_OWNER_ANNOTATION};
 use confman_translate::adoption::{self, LAST_APPLIED_ANNOTATION};
+use confman_translate::config_map::copy_content;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
@@ -55,8 +56,7 @@ impl Backup {
         backup
             .annotations_mut()
             .insert(PROJECTION_OWNER_ANNOTATION.to_owned(), owner.name_any());
-        backup.data.clone_from(&map.data);
-        backup.binary_data.clone_from(&map.binary_data);
+        copy_content(map, &mut backup);
         match &self.0 {
             Some(existing) if *existing == backup || earlier.is_none() => ConfigMapWrite::UpToDate,
             Some(_) | None => ConfigMapWrite::store(backup),

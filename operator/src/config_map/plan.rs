@@ -13,6 +13,7 @@ use confman_translate::adoption;
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::deploys::Deploys;
 use confman_translate::config_map::standing::{Adoption, Claim, Standing};
+use confman_translate::config_map::{copy_content, is_edited};
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -78,31 +79,35 @@ pub(crate) fn plan_deploys(
     ConfigMapWrite::store(next)
 }
 
-/// Plans the copy `name` of `shared`. It has the pending deploy for which it is named, and otherwise follows `shared`.
-pub(crate) fn plan_deploy_copy(shared: &ConfigMap, name: &str, existing: Option<ConfigMap>) -> ConfigMapWrite {
-    let mut copy = ConfigMap {
-        metadata: ObjectMeta::default(),
-        data: shared.data.clone(),
-        binary_data: shared.binary_data.clone(),
-        immutable: None,
-    };
-    let Ok(mut deploys) = Deploys::read(shared) else {
-        return ConfigMapWrite::UpToDate;
-    };
-    if let Some(pending) = deploys.pending().cloned()
-        && name == pending.copy_name(&shared.name_any())
-    {
-        deploys.fill_with(&pending, &mut copy);
-    }
-    match existing {
-        Some(existing) if adoption::entries(&existing) == adoption::entries(&copy) => return ConfigMapWrite::UpToDate,
-        Some(existing) => copy.metadata = existing.metadata,
-        None => {
-            let owner = adoption::consents_to(&shared.metadata).unwrap_or_default();
-            copy.metadata.name = Some(name.to_owned());
-            copy.annotations_mut()
-                .insert(PROJECTION_OWNER_ANNOTATION.to_owned(), owner.to_owned());
+/// Plans the copy `name` of `shared`, which no rollout writes. It has the pending deploy for which it is named, and otherwise
+/// follows `shared`.
+pub(crate) fn plan_copy(shared: &ConfigMap, name: &str, existing: Option<ConfigMap>) -> ConfigMapWrite {
+    let mut copy = ConfigMap::default();
+    copy_content(shared, &mut copy);
+    match Deploys::read(shared) {
+        Ok(mut deploys) => {
+            if let Some(pending) = deploys.pending().cloned()
+                && name == pending.copy_name(&shared.name_any())
+            {
+                deploys.fill_with(&pending, &mut copy);
+            }
         }
+        // The copy may have a deploy that only the annotation knows. A later edit replaces that.
+        Err(_) if !is_edited(shared) => return ConfigMapWrite::UpToDate,
+        Err(_) => {}
+    }
+    if let Some(mut existing) = existing {
+        // With its digest, a recreated `ConfigNamespace` would report this write as an edit by hand.
+        let digest = existing.annotations_mut().remove(PROJECTION_DIGEST_ANNOTATION);
+        if digest.is_none() && adoption::entries(&existing) == adoption::entries(&copy) {
+            return ConfigMapWrite::UpToDate;
+        }
+        copy.metadata = existing.metadata;
+    } else {
+        let owner = adoption::consents_to(&shared.metadata).unwrap_or_default();
+        copy.metadata.name = Some(name.to_owned());
+        copy.annotations_mut()
+            .insert(PROJECTION_OWNER_ANNOTATION.to_owned(), owner.to_owned());
     }
     ConfigMapWrite::store(copy)
 }

@@ -5,7 +5,7 @@
 
 use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL};
 use confman_translate::config_map::copies::CopyKind;
-use confman_translate::config_map::deploys::{Deploys, Event};
+use confman_translate::config_map::deploys::{Deploys, Event, Phase};
 use confman_translate::config_map::standing::is_projected;
 use confman_translate::config_map::{NEXT_OWNER_ANNOTATION, annotation, entries, is_adopted, owner_name};
 use confman_translate::text::short_digest;
@@ -14,7 +14,6 @@ use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
 use super::backup::METADATA_ANNOTATION;
-use super::plan::ConfigMapWrite;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct AbandonedCopy {
@@ -67,10 +66,15 @@ fn is_copy(kind: CopyKind, map: &ObjectMeta, has_original: bool) -> bool {
     }
 }
 
-/// Gives `original` its pending deploy if pods have that already, since their template may need it. Returns whether it did.
+/// Gives `original` its pending deploy if a new pod template may need that. `is_used` tells of its copy, in case the operator
+/// has not seen the template yet. Returns whether it did.
 pub(crate) fn finish_deploy(original: &mut ConfigMap, is_used: impl Fn(&str) -> bool) -> bool {
-    let pending = Deploys::find_pending(original).filter(|pending| is_used(&pending.copy_name(&original.name_any())));
-    let Some((pending, mut deploys)) = pending.zip(Deploys::read(original).ok()) else {
+    let needed = Deploys::find_pending(original).filter(|pending| match pending.phase {
+        Phase::Updating => true,
+        Phase::Waiting(_) | Phase::RollingOut => is_used(&pending.copy_name(&original.name_any())),
+        Phase::Undone(_) => false,
+    });
+    let Some((pending, mut deploys)) = needed.zip(Deploys::read(original).ok()) else {
         return false;
     };
     deploys.on(Event::Finished(pending));
@@ -83,25 +87,13 @@ pub(crate) fn has_untested_values(copy: &ConfigMap, original: &ConfigMap) -> boo
     copy.annotations().contains_key(PROJECTION_DIGEST_ANNOTATION) && entries(copy) != entries(original)
 }
 
-/// Plans to give `copy` the content of `original`, unless an unreadable deploy may be why they differ.
-pub(crate) fn plan_to_follow(copy: &ConfigMap, original: &ConfigMap) -> ConfigMapWrite {
-    let mut next = copy.clone();
-    // With its digest, a recreated `ConfigNamespace` would report this write as an edit by hand.
-    next.annotations_mut().remove(PROJECTION_DIGEST_ANNOTATION);
-    next.data.clone_from(&original.data);
-    next.binary_data.clone_from(&original.binary_data);
-    if next == *copy || Deploys::read_if_any(original).is_err() {
-        return ConfigMapWrite::UpToDate;
-    }
-    ConfigMapWrite::store(next)
-}
-
 #[cfg(test)]
 mod tests {
     use confman_crds::PROJECTION_OWNER_ANNOTATION;
     use serde_json::{Value, from_value, json};
 
     use super::*;
+    use crate::config_map::plan::{ConfigMapWrite, plan_copy};
 
     const ID: &str = "0123456789ab";
 
@@ -172,6 +164,7 @@ mod tests {
             data: Some([("colour".to_owned(), colour.to_owned())].into()),
             ..ConfigMap::default()
         };
+        let plan_to_follow = |copy: &ConfigMap, original: &ConfigMap| plan_copy(original, "copy", Some(copy.clone()));
         assert!(has_untested_values(&with("red"), &with("blue")));
         let released = plan_to_follow(&with("blue"), &with("blue"))
             .into_map()

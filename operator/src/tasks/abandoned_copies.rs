@@ -11,17 +11,18 @@ use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::standing::{accepted_projections, has_deployer};
 use confman_translate::pod_template;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
-use kube::api::{ListParams, PostParams};
+use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::config_map;
-use crate::config_map::plan::ConfigMapWrite;
+use crate::config_map::plan::{ConfigMapWrite, plan_copy};
 use crate::config_map::release::{self, AbandonedCopy};
 use crate::config_map::writer::Writer;
 use crate::error::{Error, is_forbidden, with_causes};
 use crate::rollout_phase::has_rollouts;
 use crate::runtime::context::Context;
+use crate::runtime::eviction;
 
 /// What one sweep leaves for the next.
 #[derive(Default)]
@@ -79,14 +80,12 @@ impl AbandonedCopies {
     /// Pods can keep a copy for longer than an operator runs. Only pod admission gives them one, which needs a label.
     async fn survey(&mut self, context: &Context) {
         let labelled = ListParams::default().labels(CANARY_LABEL);
-        let found = match &context.watched {
-            Some(namespace) => Ok(vec![namespace.clone()]),
-            None => {
-                let listed = Api::<Namespace>::all(context.client.clone())
-                    .list_metadata(&labelled)
-                    .await;
-                listed.map(|listed| listed.iter().map(|it| it.name_any()).collect())
-            }
+        let found = if let Some(namespace) = &context.watched {
+            Ok(vec![namespace.clone()])
+        } else {
+            let api = Api::<Namespace>::all(context.client.clone());
+            let listed = api.list_metadata(&labelled).await;
+            listed.map(|listed| listed.iter().map(kube::ResourceExt::name_any).collect())
         };
         self.has_surveyed = found.as_ref().map_or_else(is_forbidden, |_| true);
         for namespace in found.unwrap_or_default() {
@@ -119,16 +118,22 @@ async fn release_copies(namespace: &str, untested: &mut BTreeSet<String>, contex
     let used: BTreeSet<_> = pods.iter().flat_map(config_maps_of).collect();
     untested.retain(|name| copies.iter().any(|copy| copy.name == *name));
     let writer = Writer::new(&context.client, namespace);
+    // A policy or disruption budget that protects one object must not hold up the others.
+    let mut results = Vec::new();
     for copy in &copies {
         if !used.contains(&copy.name) {
-            Box::pin(config_map::delete_unless_used(namespace, &copy.name, context)).await?;
+            results.push(Box::pin(config_map::delete_unless_used(namespace, &copy.name, context)).await);
         } else if matches!(copy.kind, CopyKind::Canary | CopyKind::Deploy) {
             let followed = Box::pin(follow_original(&writer, copy, &pods, untested)).await;
-            followed.map_err(Error::kubernetes("write the copy of a ConfigMap"))?;
+            results.push(followed.map_err(Error::kubernetes("write the copy of a ConfigMap")));
         }
     }
-    let evicted = Box::pin(evict_canaries(&pod_api, &pods, untested)).await;
-    evicted.map_err(Error::kubernetes("evict a pod"))?;
+    let canaries: Vec<_> = pods.iter().filter(|pod| is_canary(pod, untested)).collect();
+    for pod in next_to_evict(&canaries, &pods) {
+        let evicted = eviction::evict(&pod_api, &pod.name_any(), &pod.uid().unwrap_or_default()).await;
+        results.push(evicted.map_err(Error::kubernetes("evict a pod")));
+    }
+    results.into_iter().collect::<Result<(), _>>()?;
     Ok(copies.iter().all(|copy| !used.contains(&copy.name)))
 }
 
@@ -169,9 +174,8 @@ async fn follow_original(
             return Ok(());
         }
     }
-    writer
-        .write_copy(release::plan_to_follow(&copy, &original), &original)
-        .await
+    let write = plan_copy(&original, &abandoned.name, Some(copy));
+    writer.write_copy(write, &original).await
 }
 
 fn config_maps_of(pod: &Pod) -> impl Iterator<Item = String> + use<> {
@@ -196,29 +200,6 @@ fn serves_alone(pod: &Pod, pods: &[Pod]) -> bool {
         .iter()
         .filter(|other| owner_uid(other) == owner_uid(pod) && is_serving(other));
     is_serving(pod) && serving.count() == 1
-}
-
-/// Evicts the next of `pods` that refer to one of `copies`.
-async fn evict_canaries(api: &Api<Pod>, pods: &[Pod], copies: &BTreeSet<String>) -> kube::Result<()> {
-    let canaries: Vec<_> = pods.iter().filter(|pod| is_canary(pod, copies)).collect();
-    let mut result = Ok(());
-    for pod in next_to_evict(&canaries, pods) {
-        let name = pod.name_any();
-        let eviction = json!({
-            "apiVersion": "policy/v1",
-            "kind": "Eviction",
-            "metadata": {"name": name},
-            "deleteOptions": {"preconditions": {"uid": pod.uid()}},
-        });
-        let response: kube::Result<Value> = api
-            .create_subresource("eviction", &name, &PostParams::default(), &eviction)
-            .await;
-        // One workload's disruption budget must not hold up the others.
-        if let Err(error) = response {
-            result = Err(error);
-        }
-    }
-    result
 }
 
 /// Nothing would replace a pod without an owner, so it does not count.

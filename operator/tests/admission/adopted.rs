@@ -115,4 +115,5 @@ async fn unreadable_deploys_stay_until_they_are_removed() {
     let removal = json!({"metadata": {"annotations": {DEPLOYS: null}}});
     let stored = maps.merge("web", &removal).await.expect("the write succeeds");
     assert!(adoption::is_adopted(&stored.metadata) && !stored.annotations().contains_key(DEPLOYS));
+    assert_eq!(stored.annotations()["confman.io/adopted-content"], "unknown");
 }

@@ -219,6 +219,16 @@ async fn unreadable_deploys_are_reported_and_left_alone() {
     wait_recorded(&world, &file(80, 2)).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn copy_follows_an_edit_despite_unreadable_deploys() {
+    let world = Box::pin(install(json!({}))).await;
+    create_copies(&world).await;
+    let update = json!({"metadata": {"annotations": {DEPLOYS_ANNOTATION: OF_VERSION_2}}, "data": {FILE: file(81, 1)}});
+    let maps = world.api::<ConfigMap>();
+    maps.merge(NAME, &update).await.expect("it is edited");
+    wait_data(&world, DEPLOY_COPY, FILE, &file(81, 1)).await;
+}
+
 /// Creates a deploy's copy with a pod that mounts it, and a canary's copy that nothing uses.
 async fn create_copies(world: &World) {
     let maps = world.api::<ConfigMap>();

@@ -24,7 +24,7 @@ pub use crate::config_map::deploys::edits::{
 };
 pub use crate::config_map::deploys::report::{DeployPreview, deploy_status, list_keys, preview_deploy};
 use crate::config_map::deploys::{self, Deploys, baseline};
-use crate::config_map::{BASELINE_ANNOTATION, annotation};
+use crate::config_map::{BASELINE_ANNOTATION, annotation, copy_content};
 pub use crate::config_map::{
     LAST_APPLIED_ANNOTATION, NEXT_OWNER_ANNOTATION, consents_to, content_digest, entries, import_command, is_adopted,
     is_paused,
@@ -95,8 +95,7 @@ pub fn adopt(map: &mut ConfigMap, owner: &str) {
 
 /// Gives `updated` the content and the marks of the adopted `ConfigMap` `stored`, and keeps its other changes.
 pub fn restore(updated: &mut ConfigMap, stored: &ConfigMap) {
-    updated.data.clone_from(&stored.data);
-    updated.binary_data.clone_from(&stored.binary_data);
+    copy_content(stored, updated);
     updated.immutable = stored.immutable;
     restore_annotations(&mut updated.metadata, &stored.metadata);
     adopt(updated, consents_to(&stored.metadata).unwrap_or_default());

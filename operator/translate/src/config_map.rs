@@ -83,6 +83,11 @@ pub fn entries(map: &ConfigMap) -> BTreeMap<&str, &[u8]> {
         .collect()
 }
 
+pub fn copy_content(source: &ConfigMap, target: &mut ConfigMap) {
+    target.data.clone_from(&source.data);
+    target.binary_data.clone_from(&source.binary_data);
+}
+
 /// Identifies the content of `map`, as the annotation `confman.io/digest` does.
 pub fn content_digest(map: &ConfigMap) -> String {
     let (no_texts, no_binaries) = (BTreeMap::new(), BTreeMap::new());

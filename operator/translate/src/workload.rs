@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 
 pub use self::origin::{Origin, owns};
 pub use self::strategy::UpdateBlocker;
+use crate::pod_template::{self, Reference};
 
 /// Not a field of Argo Rollouts: [`Workload::inline_template`] notes here which generation of the Deployment it has read.
 const REFERENCED_GENERATION: &str = "generation";
@@ -83,6 +84,10 @@ impl Workload {
 
     pub fn template(&self) -> PodTemplateSpec {
         template_of(&self.object)
+    }
+
+    pub fn config_maps(&self) -> Vec<Reference> {
+        pod_template::config_maps(&self.object.data)
     }
 
     pub fn selector(&self) -> LabelSelector {

@@ -29,11 +29,6 @@ impl Attempt<'_> {
         adoption::is_paused(&self.attempted.metadata)
     }
 
-    pub(super) fn copy_content_to(&self, map: &mut ConfigMap) {
-        map.data.clone_from(&self.attempted.data);
-        map.binary_data.clone_from(&self.attempted.binary_data);
-    }
-
     pub(super) fn has_other_content(&self) -> bool {
         adoption::entries(self.attempted) != adoption::entries(self.stored)
     }

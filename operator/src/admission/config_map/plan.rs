@@ -4,11 +4,12 @@ use confman_crds::ConfigNamespace;
 use confman_translate::adoption;
 use confman_translate::config_map::deploys::{DEPLOYS_ANNOTATION, Deploys, Phase, Unreadable, Update};
 use confman_translate::config_map::standing::{Standing, is_projected};
-use confman_translate::config_map::{adopter, annotation};
+use confman_translate::config_map::{adopter, annotation, copy_content};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
 use super::deploy::{Admitted, Attempt, NewDeploy};
+use crate::config_map::release::finish_deploy;
 use crate::names::ClusterNames;
 
 /// The `ConfigNamespace` that has adopted the `ConfigMap`.
@@ -78,12 +79,12 @@ fn leave_deploys_alone<'a>(
     cause: &Unreadable,
 ) -> Planned<'a> {
     if may_accept_deploys || attempt.leaves_paused() {
-        attempt.copy_content_to(&mut admitted);
+        copy_content(attempt.attempted, &mut admitted);
     }
     // A deployer that replaces the object drops all marks, and means none of them.
     let attempted = &attempt.attempted.metadata;
     if adopter(attempted).is_some() && annotation(attempted, DEPLOYS_ANNOTATION).is_none() {
-        admitted.annotations_mut().remove(DEPLOYS_ANNOTATION);
+        Deploys::discard(&mut admitted.metadata);
         return decided(admitted, None);
     }
     let is_ignored = adoption::entries(&admitted) != adoption::entries(attempt.attempted);
@@ -97,6 +98,13 @@ fn leave_deploys_alone<'a>(
 /// Ends the adoption of a `ConfigMap` that is projected no longer. Nothing but admission does so once its owner is deleted.
 fn release(attempt: Attempt<'_>) -> Planned<'_> {
     let mut admitted = attempt.attempted.clone();
+    let is_deploy = Deploys::read(attempt.stored).is_ok_and(|mut deploys| {
+        let update = deploys.interpret(&attempt.stored.metadata, attempt.attempted, attempt.manager);
+        update.is_some()
+    });
+    if !is_deploy {
+        finish_deploy(&mut admitted, |_| false);
+    }
     adoption::release_keeping_consent(&mut admitted.metadata);
     let (owner, name) = (
         adopter(&attempt.stored.metadata).unwrap_or_default(),
@@ -118,7 +126,7 @@ fn accept<'a>(
     let Attempt { stored, attempted, .. } = attempt;
     if standing.is_overwritten {
         // The operator has yet to merge an update that admission missed, and merges this one with it.
-        attempt.copy_content_to(&mut admitted);
+        copy_content(attempt.attempted, &mut admitted);
         return decided(admitted, None);
     }
     let Some(update) = deploys.interpret(&stored.metadata, attempted, attempt.manager) else {
@@ -163,7 +171,7 @@ fn ignore(
     // A deploy of the unchanged manifest must not wipe out what was edited by hand.
     let is_edit = update.is_by_hand() || !adoption::ignored_changes(&admitted.metadata).is_empty();
     if attempt.leaves_paused() && is_edit {
-        attempt.copy_content_to(admitted);
+        copy_content(attempt.attempted, admitted);
         format!("ConfigMap {name} is paused, so this takes effect without a review or a canary")
     } else if let Some(owner) = held_by {
         format!(

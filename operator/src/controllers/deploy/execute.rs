@@ -18,7 +18,7 @@ use super::DeployOwner;
 use super::observe::{ObservedMap, list_users};
 use super::plan::{NodeRequest, Planned};
 use crate::config_map::first_values::{find_open_request, has_no_keys};
-use crate::config_map::plan::{ConfigMapWrite, plan_deploy_copy, plan_deploys};
+use crate::config_map::plan::{ConfigMapWrite, plan_copy, plan_deploys};
 use crate::config_map::{self, content, source};
 use crate::error::Error;
 use crate::runtime::context::EventSpec;
@@ -40,7 +40,7 @@ pub(super) async fn execute(owner: &DeployOwner<'_>, found: &ObservedMap, planne
         let event = EventSpec::warning("CanarySkipped", format!("Deploy {name}"), note);
         owner.context.publish_event(owner.object, event).await;
     }
-    Box::pin(sync_copies(owner, &map, &deploys)).await?;
+    Box::pin(sync_copies(owner, &map, deploys.pending().is_some())).await?;
     let writer = config_map::writer_for(owner.object, owner.context);
     if let Err(error) = writer.write_copy(found.backup.plan(owner.object, &map), &map).await {
         let note = format!("ConfigMap {name} has no backup, so a reinstall cannot be merged: {error}");
@@ -118,7 +118,7 @@ fn copy_names(owner: &DeployOwner<'_>, config_map: &str) -> Vec<String> {
 
 /// Updates the copies of `shared`, and deletes those that no pod needs. The newest stays for the next deploy to clean up, since
 /// its pods usually run until then.
-async fn sync_copies(owner: &DeployOwner<'_>, shared: &ConfigMap, deploys: &Deploys) -> Result<(), Error> {
+pub(super) async fn sync_copies(owner: &DeployOwner<'_>, shared: &ConfigMap, is_pending: bool) -> Result<(), Error> {
     let writer = config_map::writer_for(owner.object, owner.context);
     let mut finished = Vec::new();
     for name in copy_names(owner, &shared.name_any()) {
@@ -131,16 +131,14 @@ async fn sync_copies(owner: &DeployOwner<'_>, shared: &ConfigMap, deploys: &Depl
         };
         let created_at = existing.creation_timestamp().map(|time| time.0).unwrap_or_default();
         let written = writer
-            .write_copy(plan_deploy_copy(shared, &name, Some(existing)), shared)
+            .write_copy(plan_copy(shared, &name, Some(existing)), shared)
             .await;
         written.map_err(Error::kubernetes("write the copy of a ConfigMap"))?;
         finished.push((created_at, name));
     }
     finished.sort();
     finished.pop();
-    finished.retain(|(created_at, _)| {
-        deploys.pending().is_none() && Timestamp::now().duration_since(*created_at) > MIN_COPY_AGE
-    });
+    finished.retain(|(created_at, _)| !is_pending && Timestamp::now().duration_since(*created_at) > MIN_COPY_AGE);
     delete_unused(owner, finished.into_iter().map(|(_, name)| name).collect()).await
 }
 

@@ -19,8 +19,9 @@ use crate::error::{Error, with_causes};
 
 #[derive(Default)]
 pub(crate) struct Observed {
-    /// Leaves out those whose deploys are unreadable, which the namespace controller reports.
     pub maps: Vec<ObservedMap>,
+    /// The `ConfigMap`s whose deploys are unreadable, which the namespace controller reports.
+    pub unreadable: Vec<ConfigMap>,
     /// The adopted `ConfigMap`s that were deleted, from their backups.
     pub deleted: Vec<ConfigMap>,
     /// The `ConfigMap`s that accept deploys, and await their adoption.
@@ -80,9 +81,11 @@ pub(super) async fn observe(owner: &DeployOwner<'_>) -> Result<Observed, Error> 
         let standing = Standing::of(object, &map);
         if standing.adoption == Adoption::Awaited {
             observed.unadopted.push((projection.clone(), map));
-        } else if standing.is_adopted()
-            && let Ok(deploys) = Deploys::read(&map)
-        {
+        } else if standing.is_adopted() {
+            let Ok(deploys) = Deploys::read(&map) else {
+                observed.unreadable.push(map);
+                continue;
+            };
             let mut found = ObservedMap {
                 deploys,
                 backup: Backup::read(object, name, context).await?,

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::observe::{Observed, ObservedMap, Store};
 use super::plan::{NodeRequest, Planned, plan};
 use crate::config_map::backup::Backup;
-use crate::config_map::plan::plan_deploy_copy;
+use crate::config_map::plan::plan_copy;
 
 const FILE: &str = "app.conf";
 
@@ -154,7 +154,7 @@ impl World {
         let name = Deploys::find_pending(&self.maps[0])
             .expect("a pending deploy")
             .copy_name("shop");
-        plan_deploy_copy(&self.maps[0], &name, None).into_map().expect("a copy")
+        plan_copy(&self.maps[0], &name, None).into_map().expect("a copy")
     }
 
     fn observe(&self, map: &ConfigMap) -> ObservedMap {

@@ -16,7 +16,7 @@ use confman_translate::text::truncate;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, Patch, PatchParams, PostParams, Preconditions};
+use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
 use serde_json::json;
 
 use super::model::facts::Step;
@@ -30,6 +30,7 @@ use crate::config_map::plan::ConfigMapWrite;
 use crate::error::{Error, is_rbac_denial};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::{Context, EVICT_ROLE, EventSpec, ROLLOUT_ROLE, role_binding_command};
+use crate::runtime::eviction;
 
 /// A field manager that owns only the restart annotation.
 const RESTART_FIELD_MANAGER: &str = "confman-rollout";
@@ -162,19 +163,8 @@ fn record_denial(progress: &mut WatchProgress, workload: &WorkloadRef, denial: O
 /// Evicts a pod. Returns a message if its disruption budget, RBAC or a policy does not allow that.
 async fn evict(owner: &RolloutOwner<'_>, name: &str, uid: &str) -> Result<Option<String>, Error> {
     let (context, namespace) = (owner.context, owner.namespace());
-    // The UID keeps a repeated eviction from hitting a `StatefulSet`'s replacement, which has the same name.
-    let eviction = json!({
-        "apiVersion": "policy/v1",
-        "kind": "Eviction",
-        "metadata": {"name": name},
-        "deleteOptions": {"preconditions": {"uid": uid}},
-    });
-    let api = context.namespaced_api::<Pod>(&namespace);
-    let response: kube::Result<serde_json::Value> = api
-        .create_subresource("eviction", name, &PostParams::default(), &eviction)
-        .await;
-    let refusal = match response {
-        Ok(_) => return Ok(None),
+    let refusal = match eviction::evict(&context.namespaced_api::<Pod>(&namespace), name, uid).await {
+        Ok(()) => return Ok(None),
         Err(kube::Error::Api(refusal)) => refusal,
         Err(error) => return Err(Error::kubernetes("evict a pod")(error)),
     };

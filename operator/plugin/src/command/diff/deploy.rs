@@ -3,6 +3,7 @@
 use confman_api::value::ConfigValue;
 use confman_crds::ConfigNamespace;
 use confman_formats::find_credential;
+use confman_translate::config_map::standing::{accepted_projections, accepts_deploys};
 use confman_translate::{adoption, changes};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -58,7 +59,8 @@ pub(super) async fn plan(
             code_span(file)
         ));
     }
-    if accepts_deploys(&owner, name) {
+    // The spec does not tell, because turning it on can wait for approval.
+    if accepts_deploys(accepted_projections(&owner), name) {
         Box::pin(dry_run(connection, stored, rendered, &mut planned)).await?;
     } else if !planned.diff.is_empty() && !adoption::is_paused(&stored.metadata) {
         planned.errors.push(format!(
@@ -68,12 +70,6 @@ pub(super) async fn plan(
         ));
     }
     Ok(Some(planned))
-}
-
-/// The spec does not tell, because turning it on can wait for approval.
-fn accepts_deploys(owner: &ConfigNamespace, name: &str) -> bool {
-    let mut accepted = owner.status.iter().flat_map(|status| &status.projections);
-    accepted.any(|projection| projection.config_map_name == name && projection.accept_deploys == Some(true))
 }
 
 async fn read_adopted(connection: &Connection, name: &str, is_required: bool) -> Result<Option<ConfigMap>, Failure> {

@@ -101,7 +101,7 @@ async fn get(connection: &Connection, workload: &WorkloadRef) -> kube::Result<Op
         return Ok(None);
     }
     let found = users::get_workload(&connection.client, &connection.namespace, workload).await?;
-    Ok(found.filter(|found| !found.lacks_template()).map(|found| found.object))
+    Ok(found.map(|found| found.object))
 }
 
 /// Asks, as admission would, whether the next deploy of each `ConfigMap` gets a canary. Other checks cover the operator and the

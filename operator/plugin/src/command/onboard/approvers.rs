@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use confman_crds::WorkloadKind;
 use confman_translate::cluster_roles::REVIEWER_ROLE;
-use confman_translate::pod_template;
 use confman_translate::workload::{KINDS, resource};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::rbac::v1::{PolicyRule, Role};
@@ -85,7 +84,7 @@ fn read_rules(input: &Input, state: &State, plan: &Plan) -> Vec<PolicyRule> {
     if input.args.adopt && state.projection(&input.projection_name()).is_some() {
         rules.push(rule("list", config_maps.clone(), None));
     }
-    let used = pod_template::config_maps(&workload.to_json()).into_iter();
+    let used = workload.config_maps().into_iter();
     let names: BTreeSet<_> = used.map(|it| it.name).chain([input.projection_name()]).collect();
     rules.push(rule("get", config_maps, Some(names.into_iter().collect())));
 

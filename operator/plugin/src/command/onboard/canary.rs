@@ -4,7 +4,6 @@
 
 use confman_api::cluster_version::Feature;
 use confman_crds::{ConfigNamespace, ConfigNamespaceSpec, ReaderRollout, ReaderStage, WorkloadRef};
-use confman_translate::pod_template;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::Value;
 
@@ -81,7 +80,7 @@ pub(super) fn is_restarted(state: &State, reference: &WorkloadRef) -> bool {
 
 fn is_switched(input: &Input, workload: &Workload) -> bool {
     if !input.args.reader {
-        let used = pod_template::config_maps(&workload.to_json());
+        let used = workload.config_maps();
         return used.iter().any(|reference| reference.name == input.projection_name());
     }
     let containers = workload.spec()["template"]["spec"]["containers"].as_array();

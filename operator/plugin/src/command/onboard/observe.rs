@@ -13,7 +13,6 @@ use confman_api::projection::formats_label;
 use confman_api::whoami::CredentialKind;
 use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, Projection, PublishRequest, WorkloadKind};
 use confman_translate::config_map::copies::CopyKind;
-use confman_translate::pod_template;
 use confman_translate::workload::{KINDS, resource};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::{self as rbac, RoleBinding};
@@ -299,7 +298,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         if input.args.adopt {
             Box::pin(read_for_adoption(connection, input, &mut state)).await?;
         }
-        let used = pod_template::config_maps(&workload.to_json()).into_iter();
+        let used = workload.config_maps().into_iter();
         names.extend(used.map(|it| it.name).chain([input.projection_name()]));
     }
     // Kubernetes does not validate the name of a volume's ConfigMap, and an invalid one must not reach a URL.

@@ -1,7 +1,6 @@
 //! Offers a path of its own, and with it its own queue of changes, to a workload that shares nothing with the path's others.
 
 use confman_api::ids::NamespacePath;
-use confman_translate::pod_template;
 use kube::ResourceExt as _;
 
 use super::input::{Input, Onboard, parse_name};
@@ -18,7 +17,7 @@ pub(super) fn offer(input: &Input, state: &State, plan: &Plan) -> Option<(Onboar
     let rollout = state.config_namespace.as_ref()?.spec.rollout.as_ref()?;
     let mut others: Vec<_> = rollout.stages.iter().flat_map(|stage| &stage.workloads).collect();
     others.dedup();
-    let references = pod_template::config_maps(&workload.to_json());
+    let references = workload.config_maps();
     let sharers = state.consumers.sharers(workload, &plan.awaited_maps);
     let is_related = references.iter().any(|it| state.projection(&it.name).is_some())
         || sharers

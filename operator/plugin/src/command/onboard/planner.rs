@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use confman_crds::{ConfigNamespace, ConfigSet};
 use confman_translate::adoption;
 use confman_translate::cluster_roles::DEPLOYS_ROLE;
-use confman_translate::pod_template;
 use kube::ResourceExt as _;
 
 use super::canary::{self, Canary};
@@ -207,7 +206,7 @@ fn find_sources<'s>(
             input.first_command("--adopt --apply")
         )));
     }
-    let references = pod_template::config_maps(&workload.to_json());
+    let references = workload.config_maps();
     let sources = sources::select(input, state, &references, notes)?;
     if !sources.maps.is_empty() && adopt::has_begun(input, state) {
         return Err(FailureKind::Usage.with_message(format!(

@@ -1,7 +1,7 @@
 //! Warns when a restart means downtime, and plans `--reload` for a program that needs no restart.
 
 use confman_crds::{RELOAD_ANNOTATION, WorkloadKind};
-use confman_translate::pod_template::{self, Reference};
+use confman_translate::pod_template::Reference;
 use kube::ResourceExt as _;
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ use crate::objects::json_patch::set_annotation;
 
 /// Returns where `workload` uses one of `config_maps`, or the team's projection.
 pub(super) fn managed_references(input: &Input, workload: &Workload, config_maps: &[String]) -> Vec<Reference> {
-    let mut references = pod_template::config_maps(&workload.to_json());
+    let mut references = workload.config_maps();
     references.retain(|it| it.name == input.projection_name() || config_maps.contains(&it.name));
     references
 }

@@ -23,7 +23,7 @@ pub(super) fn patch(
     projected_keys: &BTreeSet<&str>,
     notes: &mut Vec<String>,
 ) -> Result<Option<JsonPatch>, Failure> {
-    let references = pod_template::config_maps(&workload.to_json());
+    let references = workload.config_maps();
     let (target, mut operations) = (input.projection_name(), Vec::new());
     for reference in &references {
         let Some(map) = sources.maps.get(&reference.name) else {

@@ -8,8 +8,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use super::files::{Files, hex_prefix};
 use crate::config_map::{BASELINE_ANNOTATION, annotation, entries};
 
-/// The baseline of a `ConfigMap` that the operator has had to create from nothing. The next deploy supplies one.
-const UNKNOWN_BASELINE: &str = "unknown";
+/// The baseline of a `ConfigMap` that the operator has had to create from nothing, or whose deploys were discarded.
+/// The next deploy supplies one.
+pub(super) const UNKNOWN_BASELINE: &str = "unknown";
 const MAX_KEYS: usize = 4000;
 const SHORT_DIGEST_CHARS: usize = 8;
 /// Precedes the digest of a key whose name is not known. No key can have it.

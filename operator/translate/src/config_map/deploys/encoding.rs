@@ -18,7 +18,8 @@ use serde::{Deserialize, Serialize};
 use super::files::{Edit, FileId, Files, content_of};
 use super::{Deploy, Deploys, baseline};
 use crate::config_map::{
-    LAST_APPLIED_ANNOTATION, annotation, consents_to, content_digest, import_command, is_overwritten,
+    BASELINE_ANNOTATION, LAST_APPLIED_ANNOTATION, annotation, consents_to, content_digest, import_command,
+    is_overwritten,
 };
 
 /// JSON, compressed with gzip and encoded in base64.
@@ -135,6 +136,13 @@ impl Deploys {
         annotation(&map.metadata, DEPLOYS_ANNOTATION)
             .map(|_| Self::read(map))
             .transpose()
+    }
+
+    /// Removes the annotation. The manifest of the adoption may be outdated by now, so the next deploy applies as a whole.
+    pub fn discard(metadata: &mut ObjectMeta) {
+        let annotations = metadata.annotations.get_or_insert_default();
+        annotations.remove(DEPLOYS_ANNOTATION);
+        annotations.insert(BASELINE_ANNOTATION.to_owned(), baseline::UNKNOWN_BASELINE.to_owned());
     }
 
     /// Gives `map` the content and this state. Without room for the state, it stays marked as overwritten, so that the

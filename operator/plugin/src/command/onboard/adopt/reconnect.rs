@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_crds::Projection;
-use confman_translate::{adoption, pod_template};
+use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -63,7 +63,7 @@ pub(super) fn is_in_rollout(state: &State, workload: &Workload) -> bool {
 
 /// Whether `workload` uses the team's projection, or gets all of `keys` from a `ConfigMap` that was reconnected earlier.
 fn is_connected(input: &Input, state: &State, workload: &Workload, keys: &[&str]) -> bool {
-    let references = pod_template::config_maps(&workload.to_json());
+    let references = workload.config_maps();
     references.iter().any(|reference| {
         let delivered = flat_files(input, state, &reference.name);
         reference.name == input.projection_name() || keys.iter().all(|key| delivered.contains_key(*key))

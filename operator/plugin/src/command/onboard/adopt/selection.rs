@@ -1,8 +1,8 @@
 //! Decides what an adoption does with each of the workload's `ConfigMap`s.
 
 use confman_crds::{PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
+use confman_translate::adoption;
 use confman_translate::rollout::resolve_stages;
-use confman_translate::{adoption, pod_template};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -33,7 +33,7 @@ pub(super) fn select<'s>(
     workload: &Workload,
     notes: &mut Vec<String>,
 ) -> Result<Selection<'s>, Failure> {
-    let references = pod_template::config_maps(&workload.to_json());
+    let references = workload.config_maps();
     let (mut selection, mut obstacles) = (Selection::default(), Vec::new());
     for map in sources::chosen(input, state, &references, notes)? {
         let name = map.name_any();

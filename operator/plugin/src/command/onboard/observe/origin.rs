@@ -6,8 +6,8 @@ use confman_api::digest::Digest;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_crds::{ConfigNamespace, Projection, PublishRequest, ReaderRollout};
+use confman_translate::adoption;
 use confman_translate::adoption::moving::MOVE_ANNOTATION;
-use confman_translate::{adoption, pod_template};
 use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
 
@@ -68,7 +68,7 @@ impl Origin {
         let (Some(workload), Some(cluster)) = (state.workload(input)?, &state.cluster) else {
             return Ok(None);
         };
-        let references = pod_template::config_maps(&workload.to_json());
+        let references = workload.config_maps();
         let used: BTreeSet<_> = references.into_iter().map(|it| it.name).collect();
         let Some(mut origin) = Self::find(input, state, &used) else {
             return Ok(None);

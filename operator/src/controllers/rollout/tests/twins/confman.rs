@@ -353,8 +353,11 @@ impl Confman {
                 self.write(kubernetes, ConfigMapWrite::store(original.clone()));
             }
             self.untested
-                .extend(release::has_untested_values(&copy, &original).then_some(name));
-            self.write(kubernetes, release::plan_to_follow(&copy, &original));
+                .extend(release::has_untested_values(&copy, &original).then(|| name.clone()));
+            self.write(
+                kubernetes,
+                crate::config_map::plan::plan_copy(&original, &name, Some(copy)),
+            );
         }
         for deployment in kubernetes.deployments.values_mut() {
             let mut pods = deployment.pods.iter();

@@ -152,6 +152,9 @@ impl History {
                     .get_or_insert_default()
                     .insert("L".to_owned(), value.to_owned());
             }),
+            ["label"] => self.edit_config_map("kubectl-label", |map| {
+                map.labels_mut().insert("team".to_owned(), fresh.to_owned());
+            }),
             ["pause-map"] => self.edit_config_map("kubectl-annotate", |map| {
                 map.annotations_mut()
                     .insert(PAUSED_ANNOTATION.to_owned(), "true".to_owned());

@@ -2,8 +2,8 @@
 
 use confman_api::ids::ConfigKey;
 use confman_crds::{DeployState, PAUSED_ANNOTATION, ProjectionFormat};
+use confman_translate::adoption;
 use confman_translate::adoption::moving::MOVE_ANNOTATION;
-use confman_translate::{adoption, pod_template};
 use kube::ResourceExt as _;
 
 use crate::command::onboard::input::Input;
@@ -57,7 +57,7 @@ fn unsuitable_settings(state: &State, workload: &Workload, origin: &Origin) -> V
     for sharer in state.consumers.sharers(workload, &origin.config_maps) {
         found.push(format!("{sharer} shares a ConfigMap with it. Give each its own first"));
     }
-    let references = pod_template::config_maps(&workload.to_json());
+    let references = workload.config_maps();
     for projected in origin.object.status.iter().flat_map(|status| &status.projections) {
         let name = &projected.config_map_name;
         let has_keys = projected.format == ProjectionFormat::Keys;

@@ -16,7 +16,7 @@ use super::{Confman, summarise};
 use crate::admission::config_map::deploy::{Admitted, Attempt, NewDeploy};
 use crate::admission::config_map::plan::{self, Owner, Planned};
 use crate::admission::pod::find_offer;
-use crate::config_map::plan::plan_deploy_copy;
+use crate::config_map::plan::plan_copy;
 use crate::controllers::rollout::tests::twins::kubernetes::Kubernetes;
 use crate::controllers::rollout::tests::twins::pod::Pod;
 use crate::controllers::rollout::tests::workloads::at;
@@ -117,7 +117,7 @@ impl Confman {
 
     pub(super) fn write_deploy_copy(&mut self, kubernetes: &mut Kubernetes, shared: &str, name: &str) {
         let existing = kubernetes.config_maps.get(name).cloned();
-        let write = plan_deploy_copy(&kubernetes.config_maps[shared], name, existing);
+        let write = plan_copy(&kubernetes.config_maps[shared], name, existing);
         self.write(kubernetes, write);
     }
 
