@@ -293,7 +293,7 @@ impl Deploys {
                 update.manifest.clone(),
             ),
         };
-        let id = short_digest(&Digest::of_canonical(&(&manifest, at.to_string())).to_string());
+        let id = short_digest(&Digest::of_canonical(&(&update.config_map, &manifest, at.to_string())).to_string());
         let deploy = Deploy {
             copy_id: self.pending.as_ref().map_or(&id, |pending| &pending.copy_id).clone(),
             edit: edit_between(&permanent, &merged.files),

@@ -16,6 +16,7 @@ const EDITORS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
 /// An update that says what the content should be.
 #[derive(Clone, Debug)]
 pub struct Update {
+    pub(super) config_map: String,
     pub(super) manifest: Files,
     /// What it does to the content, if it has no manifest.
     pub(super) hand_edit: Option<Edit>,
@@ -57,6 +58,7 @@ impl Deploys {
             }
         }
         Update {
+            config_map: attempted.metadata.name.clone().unwrap_or_default(),
             hand_edit: is_by_hand.then(|| edit_between(&self.content, &files)),
             is_repeat: !is_by_hand && manifest == newest,
             lists_keys: is_by_hand || listed.is_some(),

@@ -30,6 +30,7 @@ pub fn preview_deploy(stored: &ConfigMap, rendered: &ConfigMap) -> DeployPreview
         };
     };
     let update = Update {
+        config_map: stored.metadata.name.clone().unwrap_or_default(),
         manifest: deploys.learn(rendered),
         hand_edit: None,
         is_repeat: false,

@@ -69,9 +69,7 @@ impl Confman {
             is_operator_running: stopped_at.is_none_or(|time| self.now() < time + LEASE_SECONDS),
             has_canary_label: true,
         });
-        // No two requests arrive in the same nanosecond.
-        let delay = std::time::Duration::from_nanos(self.writes.len() as u64);
-        let mut merged = deploy.merge(surroundings, at(kubernetes.now) + delay);
+        let mut merged = deploy.merge(surroundings, at(kubernetes.now));
         if self.is_running("nodes") && merged.question_for_nodes().is_some() {
             merged.follow_verdict(DeployVerdict::Accepted).expect("it is accepted");
         }
