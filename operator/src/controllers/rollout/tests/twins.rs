@@ -47,8 +47,8 @@ fn name_all(faults: &BTreeSet<Fault>) -> String {
 fn in_parallel<T: Sync, R: Send>(items: &[T], map: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let (first, second) = items.split_at(items.len() / 2);
     std::thread::scope(|scope| {
-        let later = scope.spawn(|| Vec::from_iter(second.iter().map(&map)));
-        let mut results = Vec::from_iter(first.iter().map(&map));
+        let later = scope.spawn(|| second.iter().map(&map).collect::<Vec<_>>());
+        let mut results: Vec<_> = first.iter().map(&map).collect();
         results.extend(later.join().expect("no history panics"));
         results
     })
@@ -57,7 +57,10 @@ fn in_parallel<T: Sync, R: Send>(items: &[T], map: impl Fn(&T) -> R + Sync) -> V
 #[test]
 fn directed_histories_have_exactly_the_listed_faults() {
     let (_, text) = read("cases.txt");
-    let cases = Vec::from_iter(text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')));
+    let cases: Vec<_> = text
+        .lines()
+        .filter(|line| !line.is_empty() && !line.starts_with('#'))
+        .collect();
     let mismatches = in_parallel(&cases, |case| {
         let (history, expected) = case.split_once(" => ").expect("a history and its result");
         let (faults, writes) = History::play(history);
@@ -77,7 +80,7 @@ fn random_histories_have_the_recorded_faults_and_writes() {
     } else {
         seeds("CONFMAN_TWIN_SEEDS", 20)
     };
-    let chosen = Vec::from_iter(chosen.map(|seed| seed % RECORDED_SEEDS));
+    let chosen: Vec<_> = chosen.map(|seed| seed % RECORDED_SEEDS).collect();
     let results = in_parallel(&chosen, |seed| {
         let history = random::generate(*seed);
         let (faults, writes) = History::play(&history);

@@ -46,15 +46,9 @@ pub(super) fn can_run(image: &str, settings: &Settings) -> bool {
 
 /// Returns `text` with another value on one line.
 pub(super) fn with_line(text: &str, name: &str, value: &str) -> String {
-    let mut edited = String::new();
-    for line in text.lines() {
-        let is_meant = line.split_once('=').is_some_and(|(found, _)| found == name);
-        edited.push_str(&if is_meant {
-            format!("{name}={value}")
-        } else {
-            line.to_owned()
-        });
-        edited.push('\n');
-    }
-    edited
+    let edit = |line: &str| match line.split_once('=') {
+        Some((found, _)) if found == name => format!("{name}={value}\n"),
+        Some(_) | None => format!("{line}\n"),
+    };
+    text.lines().map(edit).collect()
 }

@@ -70,13 +70,13 @@ impl Confman {
             .workloads
             .iter()
             .map(|name| json!({"kind": "Deployment", "name": name}));
-        let stage = json!({"name": "canary", "workloads": Vec::from_iter(workloads), "pods": 1, "perWorkload": true,
+        let stage = json!({"name": "canary", "workloads": workloads.collect::<Vec<_>>(), "pods": 1, "perWorkload": true,
             "restart": true, "soak": "10s"});
         let names = git.config_maps.keys();
         let projections =
             names.map(|name| json!({"configMapName": name, "folder": name, "format": "keys", "acceptDeploys": true}));
         let owner = json!({"metadata": {"name": "shop", "namespace": "apps", "uid": "shop"},
-            "spec": {"clusterRef": {"name": "demo"}, "path": OWN_PATH, "projections": Vec::from_iter(projections),
+            "spec": {"clusterRef": {"name": "demo"}, "path": OWN_PATH, "projections": projections.collect::<Vec<_>>(),
                 "rollout": {"stages": [stage], "bake": "10s"}, "workflow": {"autoUndo": true, "defaultUndoWindow": "1h"}}});
         let mut owner: ConfigNamespace = serde_json::from_value(owner).expect("a namespace");
         owner.status = Some(ConfigNamespaceStatus {
@@ -167,7 +167,7 @@ impl Confman {
         let maps = kubernetes.config_maps.values();
         let deploys = maps.filter_map(|map| Some(adoption::deploy_status(&map.metadata)?.state));
         let rollout = delivery::namespace_report(self.status()).map(|report| report.reason);
-        format!("{:?} {rollout:?}", Vec::from_iter(deploys))
+        format!("{:?} {rollout:?}", deploys.collect::<Vec<_>>())
     }
 
     /// Returns the ID of the request, unless the nodes are down or refuse it.
@@ -180,11 +180,11 @@ impl Confman {
 
     /// Edits one line of the published file. Nobody would approve that file with a typo, or with a kill switch on.
     pub(super) fn publish_line(&mut self, how: Publish, line: &str, value: &str) -> Option<String> {
-        let live = self.nodes.live_text("cfg", FILE)?;
-        if live.contains(TYPO) || live.contains("switch=on") {
+        let text = self.nodes.live_text("cfg", FILE)?;
+        if text.contains(TYPO) || text.contains("switch=on") {
             return None;
         }
-        self.publish(how, "cfg", FILE, &with_line(&live, line, value))
+        self.publish(how, "cfg", FILE, &with_line(&text, line, value))
     }
 
     pub(super) fn end_switch(&mut self, id: &str) -> bool {
@@ -342,7 +342,11 @@ impl Confman {
 
     /// Releases the copies of the deleted `ConfigNamespace`, and evicts one pod of each workload that has untested values.
     fn release_copies(&mut self, kubernetes: &mut Kubernetes) {
-        let maps = Vec::from_iter(kubernetes.config_maps.values().map(|map| map.metadata.clone()));
+        let maps: Vec<_> = kubernetes
+            .config_maps
+            .values()
+            .map(|map| map.metadata.clone())
+            .collect();
         for AbandonedCopy { name, original, .. } in release::find_abandoned(&maps, &[]) {
             self.delete_unless_used(kubernetes, &name);
             let [copy, original] = [&name, &original].map(|name| kubernetes.config_maps.get(name).cloned());

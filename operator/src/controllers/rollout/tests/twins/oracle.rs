@@ -122,5 +122,5 @@ pub(super) fn describe(twin: &Twin) -> String {
         let state = if pod.is_ready() { "" } else { " unready" };
         format!("{image} {} {edited:?}{state}", config_maps.join(" ")).replace('"', "")
     };
-    Vec::from_iter(twin.kubernetes.pods().map(describe_pod)).join(", ")
+    twin.kubernetes.pods().map(describe_pod).collect::<Vec<_>>().join(", ")
 }

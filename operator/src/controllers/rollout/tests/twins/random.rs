@@ -71,7 +71,7 @@ pub(super) fn generate(seed: u64) -> String {
     outline.push(format!("switch off; {}", pick(&mut random, &ENDINGS)));
     let (outline, has_two_maps) = (outline.join("; "), setup.contains(&"two-maps"));
     let steps = outline.split("; ").map(|step| expand(&mut random, step, has_two_maps));
-    format!("{} | {}", setup.join(" "), Vec::from_iter(steps).join("; "))
+    format!("{} | {}", setup.join(" "), steps.collect::<Vec<_>>().join("; "))
 }
 
 fn expand(random: &mut StdRng, step: &str, has_two_maps: bool) -> String {

@@ -120,9 +120,12 @@ impl Confman {
     }
 
     pub(super) fn refresh_copies(&mut self, kubernetes: &mut Kubernetes) {
-        let due = Vec::from_iter(self.refreshes.extract_if(.., |(time, _)| *time <= kubernetes.now));
+        let due: Vec<_> = self
+            .refreshes
+            .extract_if(.., |(time, _)| *time <= kubernetes.now)
+            .collect();
         for (_, shared) in due {
-            for name in Vec::from_iter(kubernetes.config_maps.keys().cloned()) {
+            for name in kubernetes.config_maps.keys().cloned().collect::<Vec<_>>() {
                 let is_needed = CopyKind::Deploy.is_copy(&shared, &name) && kubernetes.is_used(&name);
                 if is_needed && self.is_running("admission") && kubernetes.config_maps.contains_key(&shared) {
                     self.write_deploy_copy(kubernetes, &shared, &name);

@@ -95,7 +95,7 @@ impl Confman {
         if let Some(cause) = planned.skipped_canary {
             self.note(format!("CanarySkipped {name}: {cause}"));
         }
-        let mut copies = Vec::from_iter(kubernetes.config_maps.values().cloned());
+        let mut copies: Vec<_> = kubernetes.config_maps.values().cloned().collect();
         copies.retain(|copy| CopyKind::Deploy.is_copy(&name, &copy.name_any()));
         for copy in &copies {
             self.write_deploy_copy(kubernetes, &name, &copy.name_any());
@@ -156,7 +156,7 @@ impl Confman {
     fn recreate_if_used(&mut self, kubernetes: &mut Kubernetes, original: ConfigMap) -> Option<Duration> {
         let (name, now) = (original.name_any(), self.now());
         if Users::of(&name, &kubernetes.users()).is_empty() {
-            for copy in Vec::from_iter(kubernetes.config_maps.keys().cloned()) {
+            for copy in kubernetes.config_maps.keys().cloned().collect::<Vec<_>>() {
                 if CopyKind::Deploy.is_copy(&name, &copy) {
                     self.delete_unless_used(kubernetes, &copy);
                 }
