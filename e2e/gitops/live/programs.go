@@ -14,22 +14,46 @@ import (
 	"testing"
 )
 
-const fluxNamespace = "flux-system"
+const (
+	fluxNamespace = "flux-system"
+	// FluxShard is the label of the sources that belong to StartHelmControllers. Two source controllers must share none.
+	FluxShard = "sharding.fluxcd.io/key"
+)
 
+// StartFluxControllers runs those that a Kustomization needs.
 func StartFluxControllers(t *testing.T, kubernetes Kubernetes) {
 	t.Helper()
-	definitions, err := filepath.Glob(filepath.Join(Module(t, "../flux", "github.com/fluxcd/source-controller"), "config/crd/bases/*.yaml"))
+	installFluxCRDs(t, kubernetes, "../flux", "kustomize-controller")
+	startSourceController(t, kubernetes, "!"+FluxShard)
+	run(t, kubernetes, "kustomize-controller", "--feature-gates=CancelHealthCheckOnNewRevision=true")
+}
+
+// StartHelmControllers runs those that a HelmRelease needs.
+func StartHelmControllers(t *testing.T, kubernetes Kubernetes) {
+	t.Helper()
+	installFluxCRDs(t, kubernetes, "../flux/helm", "helm-controller")
+	startSourceController(t, kubernetes, FluxShard)
+	run(t, kubernetes, "helm-controller")
+}
+
+func installFluxCRDs(t *testing.T, kubernetes Kubernetes, requiredIn, controller string) {
+	t.Helper()
+	definitions, err := filepath.Glob(filepath.Join(Module(t, requiredIn, "github.com/fluxcd/"+controller), "config/crd/bases/*.yaml"))
 	Check(t, err)
-	definitions = append(definitions, filepath.Join(Module(t, "../flux", "github.com/fluxcd/kustomize-controller"), "config/crd/bases/kustomize.toolkit.fluxcd.io_kustomizations.yaml"))
 	for _, definition := range definitions {
 		manifest, err := os.ReadFile(definition)
 		Check(t, err)
 		kubernetes.Apply(t, string(manifest))
 	}
 	kubernetes.AwaitCRDs(t)
+}
+
+func startSourceController(t *testing.T, kubernetes Kubernetes, selector string) {
+	t.Helper()
+	installFluxCRDs(t, kubernetes, "../flux", "source-controller")
 	address := ReserveAddress(t)
-	run(t, kubernetes, "source-controller", "--storage-path="+t.TempDir(), "--storage-addr="+address, "--storage-adv-addr="+address)
-	run(t, kubernetes, "kustomize-controller", "--feature-gates=CancelHealthCheckOnNewRevision=true")
+	run(t, kubernetes, "source-controller", "--watch-label-selector="+selector,
+		"--storage-path="+t.TempDir(), "--storage-addr="+address, "--storage-adv-addr="+address)
 }
 
 // ReserveAddress returns a loopback address whose port the kernel gives to nobody else until the test ends. The socket
@@ -51,6 +75,7 @@ func Module(t *testing.T, requiredIn, path string) string {
 	t.Helper()
 	command := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", path)
 	command.Dir = requiredIn
+	command.Env = append(os.Environ(), "GOTOOLCHAIN=auto")
 	printed, err := command.Output()
 	Check(t, err)
 	return strings.TrimSpace(string(printed))

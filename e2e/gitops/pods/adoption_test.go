@@ -20,7 +20,7 @@ var webConfigMaps = []string{"web-files", "web-env"}
 func TestAdoptionSurvivesDeploys(t *testing.T) {
 	c := connect(t)
 	c.loadImage(t, "nginx")
-	for name := range deployers {
+	for _, name := range []string{"helm3", "helm4", "kustomize", "flux", "argocd"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := installWeb(t, c, name)

@@ -29,6 +29,8 @@ type argoCD struct {
 // A loop would go on once everything is healthy.
 const maxStraySyncs = 2
 
+const advisedComparison = "ServerSideDiff=true,IncludeMutationWebhook=true"
+
 func newArgoCD(t *team, chart string) deployer {
 	a := &argoCD{application: "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/" + t.name}
 	a.repository = newRepository(t, chart, func() { a.lastSync = syncStart(a.refresh()) })
@@ -153,12 +155,11 @@ func (a *argoCD) expectInSync() {
 }
 
 func (a *argoCD) followAdvice(printed string) {
-	const options = "ServerSideDiff=true,IncludeMutationWebhook=true"
-	if strings.Contains(printed, options) {
+	if strings.Contains(printed, advisedComparison) {
 		a.team.check(contains(printed, "ServerSideApply=true"))
 		a.switchToServerSideApply()
 		a.hasServerSideDiff = true
-		a.team.check(a.team.write(http.MethodPatch, a.application, annotation("argocd.argoproj.io/compare-options", options)))
+		a.compareWith(advisedComparison)
 		return
 	}
 	a.team.check(contains(printed, "ignoreDifferences"))
@@ -167,6 +168,10 @@ func (a *argoCD) followAdvice(printed string) {
 		ignored = append(ignored, fields{"kind": "ConfigMap", "name": name, "jsonPointers": []string{"/data", "/binaryData"}})
 	}
 	a.ignore(ignored)
+}
+
+func (a *argoCD) compareWith(options string) {
+	a.team.check(a.team.write(http.MethodPatch, a.application, annotation("argocd.argoproj.io/compare-options", options)))
 }
 
 func (a *argoCD) switchToServerSideApply() {

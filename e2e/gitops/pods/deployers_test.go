@@ -30,11 +30,12 @@ type deployer interface {
 }
 
 var deployers = map[string]func(t *team, chart string) deployer{
-	"helm3":     func(t *team, chart string) deployer { return newHelm(t, "helm3", chart) },
-	"helm4":     func(t *team, chart string) deployer { return newHelm(t, "helm4", chart) },
-	"kustomize": newKustomize,
-	"flux":      newFlux,
-	"argocd":    newArgoCD,
+	"helm3":       func(t *team, chart string) deployer { return newHelm(t, "helm3", chart) },
+	"helm4":       func(t *team, chart string) deployer { return newHelm(t, "helm4", chart) },
+	"kustomize":   newKustomize,
+	"flux":        newFlux,
+	"helmrelease": newHelmRelease,
+	"argocd":      newArgoCD,
 }
 
 // startControllers runs those of a deployer, if it has any, until the test's end. They serve all teams.
@@ -42,6 +43,8 @@ func startControllers(t *team, deployerName string) {
 	switch deployerName {
 	case "flux":
 		live.StartFluxControllers(t.T, t.Kubernetes)
+	case "helmrelease":
+		live.StartHelmControllers(t.T, t.Kubernetes)
 	case "argocd":
 		configureArgoCD(t)
 		startArgoCD(t)
@@ -114,10 +117,15 @@ func (r repository) add(name, content string) {
 	r.git("add", name)
 }
 
-func (r repository) deploy(values fields) {
+// render writes the manifests, without a commit.
+func (r repository) render(values fields) {
 	render := r.team.command(tool(r.team.T, "helm4"), "template", "web", r.chart, "--values=-")
 	render.Stdin = strings.NewReader(toJSON(values))
 	r.add("web.yaml", live.Output(r.team.T, render))
+}
+
+func (r repository) deploy(values fields) {
+	r.render(values)
 	r.git("commit", "--quiet", "--message=Deploy")
 	r.apply()
 }
@@ -174,17 +182,20 @@ spec:
 func (f *flux) expectWarning(string) {}
 
 func (f *flux) expectInSync() {
-	f.reconcile("source", "gitrepositories", "status", "artifact", "revision")
-	f.reconcile("kustomize", "kustomizations", "status", "lastAppliedRevision")
+	hasCommit := func(field ...string) func(live.Object) error {
+		commit := f.git("rev-parse", "HEAD")
+		return func(object live.Object) error { return contains(textAt(object, field...), commit) }
+	}
+	f.team.reconcile("source.toolkit.fluxcd.io/v1", "gitrepositories", hasCommit("status", "artifact", "revision"))
+	f.team.reconcile("kustomize.toolkit.fluxcd.io/v1", "kustomizations", hasCommit("status", "lastAppliedRevision"))
 }
 
-// reconcile does what `flux reconcile` does, and waits for the newest commit in `revisionField`.
-func (f *flux) reconcile(group, resource string, revisionField ...string) {
-	t, commit, now := f.team, f.git("rev-parse", "HEAD"), time.Now().Format(time.RFC3339Nano)
-	path := fmt.Sprintf("/apis/%s.toolkit.fluxcd.io/v1/namespaces/%s/%s/web", group, t.name, resource)
+// reconcile does what `flux reconcile` does, and waits until the object is ready and `check` accepts it.
+func (t *team) reconcile(apiVersion, resource string, check func(live.Object) error) {
+	path, now := fmt.Sprintf("/apis/%s/namespaces/%s/%s/web", apiVersion, t.name, resource), time.Now().Format(time.RFC3339Nano)
 	t.check(t.write(http.MethodPatch, path, annotation("reconcile.fluxcd.io/requestedAt", now)))
 	t.await("Flux has reconciled its "+resource, path, func(object live.Object) error {
-		return errors.Join(live.Ready(object), contains(textAt(object, revisionField...), commit),
+		return errors.Join(live.Ready(object), check(object),
 			ensure(object.At("status", "lastHandledReconcileAt") == now, "it has not handled the request"))
 	})
 }

@@ -140,7 +140,9 @@ func TestDisasterDeletedNamespace(t *testing.T) {
 
 	a.step("A backup tool exports the namespace, which is then deleted.")
 	builtIn := slices.Concat(a.export("namespaces", "--field-selector=metadata.name="+a.name),
-		a.export("roles,rolebindings,configmaps,deployments", "--field-selector=metadata.name!=kube-root-ca.crt"))
+		a.export("roles,rolebindings"))
+	configMaps := a.export("configmaps", "--field-selector=metadata.name!=kube-root-ca.crt", "--show-managed-fields")
+	workloads := a.export("deployments")
 	custom := a.export("confignamespaces,configsets")
 	a.check(a.write(http.MethodDelete, "/api/v1/namespaces/"+a.name, nil))
 	a.awaitGone("/api/v1/namespaces/" + a.name)
@@ -150,6 +152,10 @@ func TestDisasterDeletedNamespace(t *testing.T) {
 	a.kubectl("create", "clusterrolebinding", a.name, "--clusterrole=cluster-admin", "--user="+account)
 	a.Cleanup(func() { a.kubectl("delete", "clusterrolebinding", a.name) })
 	a.createAs(account, builtIn)
+	for _, configMap := range configMaps {
+		a.restoreConfigMap(account, configMap)
+	}
+	a.createAs(account, workloads)
 	a.watchForHarm()
 	a.createAs(account, custom)
 
@@ -196,6 +202,20 @@ func (a *tenant) export(selection ...string) []live.Object {
 		}
 	}
 	return objects
+}
+
+// restoreConfigMap does what Velero does: it creates the object, and then patches the saved managedFields in.
+func (a *tenant) restoreConfigMap(account string, saved live.Object) {
+	describe := func() string {
+		now := a.get(a.corePath("configmaps/" + nameOf(saved)))
+		return toJSON([]any{now.At("metadata", "labels"), now.At("metadata", "annotations")}) + contentOf(now)
+	}
+	a.createAs(account, []live.Object{saved})
+	created := describe()
+	patch := fields{"metadata": fields{"managedFields": saved.At("metadata", "managedFields")}}
+	a.kubectl("patch", "configmap", nameOf(saved), "--as="+account, "--field-manager=velero-server", "--type=merge", "--patch="+toJSON(patch))
+	patched := describe()
+	a.check(ensure(patched == created, "the patch changed ConfigMap %s from %s to %s", nameOf(saved), created, patched))
 }
 
 func (a *tenant) createAs(account string, objects []live.Object) {

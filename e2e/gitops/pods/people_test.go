@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -128,6 +129,15 @@ func (t *team) awaitIdle() {
 			return live.Ready(namespace)
 		}
 		return cmp.Or(isDelivered(namespace), live.Ready(namespace))
+	})
+}
+
+// changeSpec is for stricter rules, which need no second admin.
+func (t *team) changeSpec(spec fields) {
+	t.check(t.write(http.MethodPatch, t.configNamespace(), fields{"spec": spec}))
+	t.await("the operator has seen the spec", t.configNamespace(), func(namespace live.Object) error {
+		accepted := numberAt(namespace, "status", "acceptedGeneration")
+		return ensure(accepted == numberAt(namespace, "metadata", "generation"), "it has accepted generation %d", accepted)
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,15 +44,6 @@ func (r *recorder) adopt(flags ...string) {
 func (r *recorder) change(values fields) {
 	r.values = merged(r.values, values)
 	r.deploy(r.values)
-}
-
-// changeSpec is for stricter rules, which need no second admin.
-func (r *recorder) changeSpec(spec fields) {
-	r.check(r.write(http.MethodPatch, r.configNamespace(), fields{"spec": spec}))
-	r.await("the operator has seen the spec", r.configNamespace(), func(namespace live.Object) error {
-		accepted := numberAt(namespace, "status", "acceptedGeneration")
-		return ensure(accepted == numberAt(namespace, "metadata", "generation"), "it has accepted generation %d", accepted)
-	})
 }
 
 func (r *recorder) fileWith(before, after string) string {

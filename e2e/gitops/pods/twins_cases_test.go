@@ -19,38 +19,46 @@ const (
 	nginxKey = "web-files/nginx.conf"
 	// Longer than the operator waits for a new pod template before it starts a canary.
 	pastTheHold = 15 * time.Second
+	// The time in which a fix must reach all pods, however long the bake is.
+	untilFixed = 3 * time.Minute
 )
 
 var twinCases = map[string]func(*pair){
-	"port":           func(p *pair) { p.releaseAndRollBack(p.newPort()) },
-	"image":          func(p *pair) { p.releaseAndRollBack(p.newImage()) },
-	"value-checksum": func(p *pair) { p.releaseAndRollBack(p.withChecksum(p.newValue())) },
-	"value":          (*pair).changeOnlyTheFile,
-	"typo":           (*pair).typoInTheFile,
-	"typo-again":     (*pair).repeatATypo,
-	"typo-checksum":  (*pair).typoWithAChecksum,
-	"typo-watched":   (*pair).typoInAWatchedDirectory,
-	"typo-deadline":  (*pair).typoUntilTheDefaultDeadline,
-	"restart-value":  (*pair).restartWithAValue,
-	"restart-typo":   (*pair).restartWithATypo,
-	"pending":        (*pair).restartWithAPendingSibling,
-	"quota":          (*pair).restartWithAFullQuota,
-	"twice-template": func(p *pair) { p.deployTwice(p.newPort, p.expectSettled) },
-	"twice-file":     func(p *pair) { p.deployTwice(p.newValue, p.expectFileSettled) },
-	"hook":           func(p *pair) { p.runHook(p.newImage(), p.expectSettled) },
-	"hook-file":      func(p *pair) { p.runHook(p.newValue(), p.expectFileSettled) },
-	"hold-template":  func(p *pair) { p.rollBackDuringTheHold(p.newImage()) },
-	"hold-file":      func(p *pair) { p.rollBackDuringTheHold(p.newValue()) },
-	"workload-first": (*pair).applyTheWorkloadFirst,
-	"removed-key":    (*pair).removeAKey,
-	"hotfix":         (*pair).deployOverAHotfix,
-	"kill-switch":    (*pair).deployOverAKillSwitch,
-	"reinstall":      (*pair).reinstall,
-	"force":          (*pair).replaceByForce,
-	"freeze":         (*pair).deployDuringAFreeze,
-	"admission":      func(p *pair) { p.deployWithout(p.adopted.stopAdmission) },
-	"operator":       func(p *pair) { p.deployWithout(p.adopted.stopOperator) },
-	"nodes":          func(p *pair) { p.deployWithout(p.adopted.stopNodes) },
+	"port":                 func(p *pair) { p.releaseAndRollBack(p.newPort()) },
+	"image":                func(p *pair) { p.releaseAndRollBack(p.newImage()) },
+	"value-checksum":       func(p *pair) { p.releaseAndRollBack(p.withChecksum(p.newValue())) },
+	"value":                (*pair).changeOnlyTheFile,
+	"typo":                 (*pair).typoInTheFile,
+	"typo-again":           (*pair).repeatATypo,
+	"typo-checksum":        (*pair).typoWithAChecksum,
+	"typo-watched":         (*pair).typoInAWatchedDirectory,
+	"typo-deadline":        (*pair).typoUntilTheDefaultDeadline,
+	"typo-reinstall":       (*pair).reinstallAfterATypo,
+	"fix-during-bake":      (*pair).fixDuringABake,
+	"diff":                 (*pair).diffAnEdit,
+	"diff-without-webhook": (*pair).deployWithoutComparingMutations,
+	"hand-edit":            (*pair).editByHand,
+	"discard":              (*pair).discardATypo,
+	"restart-value":        (*pair).restartWithAValue,
+	"restart-typo":         (*pair).restartWithATypo,
+	"pending":              (*pair).restartWithAPendingSibling,
+	"quota":                (*pair).restartWithAFullQuota,
+	"twice-template":       func(p *pair) { p.deployTwice(p.newPort, p.expectSettled) },
+	"twice-file":           func(p *pair) { p.deployTwice(p.newValue, p.expectFileSettled) },
+	"hook":                 func(p *pair) { p.runHook(p.newImage(), p.expectSettled) },
+	"hook-file":            func(p *pair) { p.runHook(p.newValue(), p.expectFileSettled) },
+	"hold-template":        func(p *pair) { p.rollBackDuringTheHold(p.newImage()) },
+	"hold-file":            func(p *pair) { p.rollBackDuringTheHold(p.newValue()) },
+	"workload-first":       (*pair).applyTheWorkloadFirst,
+	"removed-key":          (*pair).removeAKey,
+	"hotfix":               (*pair).deployOverAHotfix,
+	"kill-switch":          (*pair).deployOverAKillSwitch,
+	"reinstall":            (*pair).reinstall,
+	"force":                (*pair).replaceByForce,
+	"freeze":               (*pair).deployDuringAFreeze,
+	"admission":            func(p *pair) { p.deployWithout(p.adopted.stopAdmission) },
+	"operator":             func(p *pair) { p.deployWithout(p.adopted.stopOperator) },
+	"nodes":                func(p *pair) { p.deployWithout(p.adopted.stopNodes) },
 }
 
 // compareRelease is for a step that changes the pod template. Confman must add no restart.
@@ -98,6 +106,10 @@ func (p *pair) repeatATypo() {
 		time.Sleep(pastTheHold)
 	})
 	p.expectNewPodsAtMost(0, adopted)
+	p.correctTheTypo()
+}
+
+func (p *pair) correctTheTypo() {
 	p.compare("correction", func() {
 		p.deploy(untilReady, merged(p.newValue(), fields{"typo": false}))
 		p.expectFileSettled()
@@ -154,6 +166,28 @@ func (p *pair) deployTwice(change func() fields, expect func()) {
 	})
 }
 
+// The long bake stays, so this case comes last.
+func (p *pair) fixDuringABake() {
+	a := p.adopted
+	a.changeSpec(fields{"rollout": fields{"bake": "10m"}})
+	p.compare("wrong value", func() {
+		p.deploy(notAtAll, p.newValue())
+		p.nudgePlain()
+		p.expectServed()
+		a.check(reports("RollingOut")(teamObjects{a.get(a.configNamespace())}))
+	})
+	p.compare("fix", func() {
+		began := time.Now()
+		p.deploy(notAtAll, p.newValue())
+		p.nudgePlain()
+		within(p.T, untilFixed-time.Since(began), "all pods have the fix", func() error {
+			return errors.Join(allReady(a.pods(), p.replicas), a.allServe(p.answer()))
+		})
+		p.Logf("RESULT %s: all pods have the fix %.0f s after its deploy", p.Name(), time.Since(began).Seconds())
+		p.expectServed()
+	})
+}
+
 // runHook does not wait for the pods, so the Job starts while the shared ConfigMap may have the old file.
 func (p *pair) runHook(change fields, expect func()) {
 	p.compare("deploy", func() {
@@ -194,10 +228,10 @@ func (p *pair) removeAKey() {
 	p.compareRelease("remove", func() { p.deploy(untilReady, p.withChecksum(fields{"extra": false})) })
 }
 
-// editedFile is the adopted twin's file with another value for one variable.
-func (p *pair) editedFile(variable, value string) string {
+// editedFile is the ConfigMap's file with another value for one variable.
+func (w *twin) editedFile(variable, value string) string {
 	line := regexp.MustCompile(`set \$` + variable + ` .*`)
-	return line.ReplaceAllLiteralString(textAt(p.adopted.files(), "nginx.conf"), fmt.Sprintf("set $%s %s;", variable, value))
+	return line.ReplaceAllLiteralString(textAt(w.files(), "nginx.conf"), fmt.Sprintf("set $%s %s;", variable, value))
 }
 
 // override deploys to the plain twin what the adopted one is getting through Confman.
@@ -212,7 +246,7 @@ func (p *pair) override(variable, value string) {
 func (p *pair) deployOverAHotfix() {
 	a := p.adopted
 	p.compare("hotfix", func() {
-		a.as(editor, "confman", "submit", "/"+a.name, "--key", nginxKey, p.editedFile("fix", "fixed"), "--reason=A hotfix")
+		a.as(editor, "confman", "submit", "/"+a.name, "--key", nginxKey, a.editedFile("fix", "fixed"), "--reason=A hotfix")
 		a.approve()
 		p.override("fix", "fixed")
 	})
@@ -244,24 +278,31 @@ func (p *pair) prepareSwitchInOwnKey() (use func(meanwhile func())) {
 }
 
 func (p *pair) deployOverAKillSwitch() {
-	use := p.prepareKillSwitch(nginxKey, p.editedFile("switch", "closed"))
+	use := p.prepareKillSwitch(nginxKey, p.adopted.editedFile("switch", "closed"))
 	use(func() {
 		plain, adopted := p.compare("deploy", func() {
 			p.deploy(untilReady, p.newPort())
 			p.expectServed()
+			p.expectPipelineSuccess()
 		})
 		p.expectNewPodsAtMost(plain.newPods, adopted)
+		p.compare("typo", p.deployTypo)
+		p.correctTheTypo()
 	})
 	p.expectInHistory()
+}
+
+func (w *twin) uninstall() {
+	w.run(w.deployer.(*helm).command("uninstall", "--wait"))
+	eventually(w.T, "the pods are gone", func() error { return allReady(w.pods(), 0) })
+	_, err := w.read(w.filesPath())
+	w.check(ensure(errors.Is(err, errNotFound), "the ConfigMap of %s is left, or unreadable: %v", w.name, err))
 }
 
 func (p *pair) reinstall() {
 	use := p.prepareSwitchInOwnKey()
 	plain, adopted := p.compare("reinstall", func() {
-		p.both(func(w *twin) {
-			w.run(w.deployer.(*helm).command("uninstall", "--wait"))
-			eventually(p.T, "the pods are gone", func() error { return allReady(w.pods(), 0) })
-		})
+		p.both((*twin).uninstall)
 		p.deploy(untilReady, p.newPort())
 		p.expectSettled()
 	})
@@ -272,6 +313,24 @@ func (p *pair) reinstall() {
 	}
 	p.expectNewPodsAtMost(limit, adopted)
 	use(func() {})
+}
+
+// From 4.3 on, Helm uninstalls only objects that have its ownership marks. It stays the deployer, so this case comes last.
+func (p *pair) reinstallAfterATypo() {
+	p.compare("deploy", p.deployTypo)
+	p.both(func(w *twin) {
+		configMap := w.get(w.filesPath())
+		w.check(ensure(configMap.At("metadata", "labels", "app.kubernetes.io/managed-by") == "Helm" &&
+			configMap.At("metadata", "annotations", "meta.helm.sh/release-name") == "web" &&
+			configMap.At("metadata", "annotations", "meta.helm.sh/release-namespace") == w.name,
+			"an ownership mark is missing from %s", toJSON(configMap["metadata"])))
+		w.deployer.(*helm).program = controller("helm")
+	})
+	p.compare("reinstall by Helm 4", func() {
+		p.both((*twin).uninstall)
+		p.deploy(untilReady, merged(p.newValue(), fields{"typo": false}))
+		p.expectSettled()
+	})
 }
 
 // Helm 4 applies on the client side from here on, so this case comes last.

@@ -38,6 +38,11 @@ func (p *pair) expectSettled() {
 		plain, adopted := toJSON(p.plain.files()), toJSON(p.adopted.files())
 		return ensure(plain == adopted, "the plain one has %s, and the adopted one %s", plain, adopted)
 	})
+	within(p.T, untilReady, "no trace of a hold is left", func() error {
+		configMap := p.adopted.get(p.adopted.filesPath())
+		return ensure(pendingEditOf(configMap) == "" && configMap.At("metadata", "labels", "helm.sh/chart") != nil,
+			"the ConfigMap has %s", toJSON(configMap["metadata"]))
+	})
 	p.adopted.awaitIdle()
 	p.adopted.expectInSync()
 	consistently(p.T, "the deploy stays", 2*time.Second, func() error { return p.adopted.allServe(p.answer()) })
@@ -77,13 +82,18 @@ func (p *pair) expectUndone() {
 	a.expectInSync()
 	a.check(a.allServe(p.answer()))
 	a.check(ensure(toJSON(a.files()) != toJSON(p.plain.files()), "the typo is in the shared ConfigMap"))
+	if p.acceptsDeploys {
+		p.expectTypoShown()
+	}
 }
 
-func (p *pair) expectInHistory() {
+func (p *pair) expectInHistory() { p.expectValueInHistory(p.values["value"].(string)) }
+
+func (p *pair) expectValueInHistory(value string) {
 	a := p.adopted
 	within(p.T, untilReady, "the history has the deploy", func() error {
 		history, err := a.try(a.kubectlCommand("confman", "history", "/"+a.name, "--key", nginxKey, "--patch"))
-		return errors.Join(err, contains(history, p.values["value"].(string)+";"), contains(strings.ToLower(history), "deploy"))
+		return errors.Join(err, contains(history, value+";"), contains(strings.ToLower(history), "deploy"))
 	})
 }
 
@@ -103,7 +113,7 @@ func (p *pair) describeIfFailed() {
 	for _, line := range []string{
 		"get pods,replicasets,configmaps",
 		"get pods -o custom-columns=POD:metadata.name,CONFIGMAP:spec.volumes[0].configMap.name,ANNOTATIONS:metadata.annotations",
-		"get configmap web-files -o yaml",
+		"get configmap web-files -o yaml --show-managed-fields",
 		"get confignamespaces -o jsonpath={.items[*].status}",
 		"get events --sort-by=metadata.creationTimestamp --field-selector=reason!=Scheduled,reason!=Pulled,reason!=Created,reason!=Started",
 		"logs --selector=app=web --prefix --tail=5 --ignore-errors",

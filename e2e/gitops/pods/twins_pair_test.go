@@ -196,7 +196,9 @@ func (p *pair) nudgePlain() {
 	}
 }
 
+func (w *twin) filesPath() string { return w.corePath("configmaps/web-files") }
+
 func (w *twin) files() live.Object {
-	files, _ := w.get(w.corePath("configmaps/web-files"))["data"].(fields)
+	files, _ := w.get(w.filesPath())["data"].(fields)
 	return files
 }

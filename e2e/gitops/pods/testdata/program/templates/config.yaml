@@ -1,6 +1,9 @@
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: web}
+metadata:
+  name: web
+  labels:
+    helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 data:
   {{- if eq .Values.program "nginx" }}
   nginx.conf: |

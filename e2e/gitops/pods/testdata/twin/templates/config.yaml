@@ -1,6 +1,9 @@
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: web-files}
+metadata:
+  name: web-files
+  labels:
+    helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 data:
   {{- if eq .Values.program "nginx" }}
   nginx.conf: |

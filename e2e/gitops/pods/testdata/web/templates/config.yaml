@@ -1,7 +1,10 @@
 {{- if .Values.configMaps }}
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: web-files}
+metadata:
+  name: web-files
+  labels:
+    helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 data:
   nginx.conf: |
     daemon off;
@@ -19,7 +22,10 @@ data:
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: web-env}
+metadata:
+  name: web-env
+  labels:
+    helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 data:
   GREETING: {{ .Values.greeting }}
 {{- end }}
