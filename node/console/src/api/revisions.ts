@@ -19,12 +19,13 @@ export function latestRevisions<T extends { id: string; state: string; revisedBy
   return requests.filter(({ state, revisedBy }) => state === "Published" || !revisedBy || !listed.has(revisedBy));
 }
 
-/** The newest versions of a key, without their values. */
-export function useRecentVersions(namespace: string, key: string): UseQueryResult<Schemas["VersionPage"]> {
+/** The newest versions of a key, without their values. Reads nothing without a key. */
+export function useRecentVersions(namespace: string, key: string | undefined): UseQueryResult<Schemas["VersionPage"]> {
   return useQuery({
     queryKey: ["values", namespace, "recent-versions", key],
+    enabled: key !== undefined,
     queryFn: async () => {
-      const params = { path: { path: keyTarget(namespace, key) }, query: fresh() };
+      const params = { path: { path: keyTarget(namespace, key ?? "") }, query: fresh() };
       return (await dataOf(api.GET("/api/v1/history/{path}", { params }))) as Schemas["VersionPage"];
     },
   });

@@ -1,6 +1,7 @@
 import { CpuIcon, KeyIcon, PeopleIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 
+import { deployOf } from "../deploys";
 import { OPERATOR, shownPrincipal } from "../text";
 import { Visible } from "./Visible";
 
@@ -29,6 +30,26 @@ export function Principal({ name, avatar = false }: { name: string; avatar?: boo
       <bdi>
         <Visible text={shownPrincipal(name)} />
       </bdi>
+    </span>
+  );
+}
+
+/** Who made a change. For a deploy, that is the user who was reported to have edited the ConfigMap. */
+export function Author({ name }: { name: string }): ReactNode {
+  const deploy = deployOf(name);
+  if (!deploy) return <Principal name={name} />;
+  return (
+    <span className="principal" title={name}>
+      {deploy.user ? (
+        <span>
+          <bdi>
+            <Visible text={deploy.user} />
+          </bdi>{" "}
+          (reported)
+        </span>
+      ) : (
+        "an unknown user"
+      )}
     </span>
   );
 }

@@ -6,16 +6,19 @@ import { Link } from "wouter";
 import { useIsReread } from "../../api/reread";
 import { useRollout } from "../../api/rollouts";
 import type { Action, Rollout } from "../../api/types";
-import { Pending } from "../../components/states";
+import { Notice, Pending } from "../../components/states";
 import { Visible } from "../../components/Visible";
+import { count } from "../../text";
 import { urls } from "../../urls";
-import { ValuesOf } from "../request/RequestValues";
-import { idOf, isRunning } from "../rollout/changes";
+import { idOf, isRunning, unreadyPods } from "../rollout/changes";
 import { SkipNotice } from "../rollout/SkipNotice";
 import { Steps } from "../rollout/Steps";
+import { ChangeValues } from "../rollout/writes";
 import { ActionForm } from "./ActionForm";
 import { TakeBackDialog } from "./TakeBack";
 import { isWayBack, movesRollout, wordsOf } from "./words";
+
+const NAMED_PODS = 5;
 
 interface Props {
   action: Action;
@@ -31,6 +34,8 @@ export function ActionButton({ action, request, label, isOnlyWay }: Props): Reac
   const [pressed, setPressed] = useState<Action>();
   const onClose = (): void => setPressed(undefined);
   const takesBack = isWayBack(action);
+  const isOwnPromotion = action.action === "promote" && action.needs === "nobody";
+  const rollout = useRollout(action.namespace, isOwnPromotion).data;
   if (!takesBack && !movesRollout(action)) {
     return (
       request && (
@@ -40,7 +45,7 @@ export function ActionButton({ action, request, label, isOnlyWay }: Props): Reac
       )
     );
   }
-  const isRoutine = action.action === "promote" && action.needs === "nobody";
+  const isRoutine = isOwnPromotion && rollout && unreadyPodsPassedBy(action, rollout).length === 0;
   return (
     <>
       <Button
@@ -60,6 +65,12 @@ export function ActionButton({ action, request, label, isOnlyWay }: Props): Reac
         ))}
     </>
   );
+}
+
+/** The unready pods that `action` would promote past. Promoting a queued change, such as a fix, passes none. */
+function unreadyPodsPassedBy({ action, request }: Action, rollout: Rollout): string[] {
+  const movesStage = rollout.changes.some((change) => isRunning(change) && (!request || idOf(change) === request));
+  return action === "promote" && movesStage ? unreadyPods(rollout) : [];
 }
 
 interface DialogProps {
@@ -93,12 +104,23 @@ function RolloutForm({ action, rollout, onClose }: DialogProps & { rollout: Roll
   const named = seen.changes.filter((change) => !action.request || idOf(change) === action.request);
   // A promotion moves the whole stage, so everything in it is shown.
   const moved = action.action === "promote" && named.some(isRunning) ? seen.changes.filter(isRunning) : named;
+  const unready = unreadyPodsPassedBy(action, rollout);
   return (
-    <ActionForm action={action} revision={seen.revision} onClose={onClose}>
+    <ActionForm action={action} revision={seen.revision} isRisky={unready.length > 0} onClose={onClose}>
+      {unready.length > 0 && (
+        <Notice
+          tone="warning"
+          title={`${count(unready.length, "pod")} with the change ${unready.length === 1 ? "is" : "are"} not ready`}
+        >
+          <p className="wraps">
+            <Visible text={unready.slice(0, NAMED_PODS).join(", ") + (unready.length > NAMED_PODS ? ", …" : "")} />
+          </p>
+        </Notice>
+      )}
       <SkipNotice rollout={seen} />
       <Steps rollout={seen} />
-      {moved.map(({ index, requestId, keys }) => (
-        <ValuesOf key={index} id={requestId} keys={keys} isReversed={isWayBack(action)} />
+      {moved.map((change) => (
+        <ChangeValues key={change.index} change={change} isReversed={isWayBack(action)} />
       ))}
     </ActionForm>
   );

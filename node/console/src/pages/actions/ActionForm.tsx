@@ -19,13 +19,15 @@ interface Props {
   digest?: string;
   /** The `revision` of the rollout on the screen, so that the decision cannot apply to a later stage or change. */
   revision?: number;
+  /** Confirming is not the usual next step, so its button is plain. */
+  isRisky?: boolean;
   onClose: () => void;
   /** The changes that it acts on. */
   children: ReactNode;
 }
 
 /** Says what an action does and who else is needed, and sends it. */
-export function ActionForm({ action, digest = "", revision, onClose, children }: Props): ReactNode {
+export function ActionForm({ action, digest = "", revision, isRisky, onClose, children }: Props): ReactNode {
   const [reason, setReason] = useState("");
   const [full, setFull] = useState(false);
   const { action: kind, namespace, request } = action;
@@ -77,7 +79,7 @@ export function ActionForm({ action, digest = "", revision, onClose, children }:
       />
       <ErrorAlert error={send.error} />
       <DialogFooter
-        tone={isWayBack(action) ? "danger" : "go"}
+        tone={isWayBack(action) ? "danger" : isRisky ? undefined : "go"}
         loading={send.isPending}
         onCancel={onClose}
         onConfirm={() => send.mutate()}

@@ -6,7 +6,7 @@ import { api, dataOf } from "../../api/client";
 import { useNamespace } from "../../api/queries";
 import { DeliveryLabel } from "../../components/DeliveryLabel";
 import { Label, NamespaceLink } from "../../components/page";
-import { Principal } from "../../components/Principal";
+import { Author, Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
 import { Moment, Time } from "../../components/Time";
 import { KeyName, Message, Visible } from "../../components/Visible";
@@ -94,7 +94,7 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
       )}
       <div className="row spread">
         <p className="muted small wraps">
-          By <Principal name={author} /> <Time at={time} />
+          By <Author name={author} /> <Time at={time} />
           {approvers.length > 0 && " · approved by "}
           {approvers.map((name, index) => [index > 0 && ", ", <Principal key={name} name={name} />])}
           {request && (

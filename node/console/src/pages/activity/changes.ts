@@ -1,5 +1,6 @@
 // The activity feed as rows, diffs and CSV.
 import type { KeyChange, Schemas } from "../../api/types";
+import { deployOf } from "../../deploys";
 import { settingsSummary } from "../../diff/settings";
 import { toCsv } from "../../download";
 import { shownKey } from "../../keys";
@@ -36,8 +37,9 @@ function legacyRolloutStep({ action, request, reason, settings }: Activity): str
 }
 
 export function kindOf(change: Activity): [label: string, tone?: string] {
-  const { action, request, reason, keys } = change;
+  const { action, request, reason, keys, author } = change;
   if (action === "config.published") return ["Published", "done"];
+  if (action === "config.unreviewed" && deployOf(author)) return ["Deploy", "warning"];
   if (action === "config.unreviewed") return [request ? "Unreviewed" : "Direct write", "warning"];
   if (action === "config.rolled-back") return [request ? "Undo" : "Rollback", "warning"];
   // Sweeps have no action of their own. Only a reader of their namespace gets the reason.

@@ -4,16 +4,19 @@ import { Link } from "wouter";
 import { useRollout } from "../../api/rollouts";
 import type { Action, Schemas } from "../../api/types";
 import { Label, NamespaceLink } from "../../components/page";
-import { Principal } from "../../components/Principal";
+import { Author } from "../../components/Principal";
 import { ShowMore } from "../../components/ShowMore";
 import { Countdown, Time } from "../../components/Time";
 import { Message, Visible } from "../../components/Visible";
+import { deployOf, deployTitle, replacementCause } from "../../deploys";
 import { capitalized } from "../../text";
 import { requestName, titleOf } from "../../title";
 import { urls } from "../../urls";
 import { ActionButton } from "../actions/ActionButton";
 import { isWayBack } from "../actions/words";
 import { useReadableRequest, ValuesOf } from "../request/RequestValues";
+import { type Change, idOf } from "../rollout/changes";
+import { useUndoneDeploy, useWrite, WriteValues } from "../rollout/writes";
 
 /** The nodes list automatic undos apart, with the kind `failure`. */
 type NowItem = Omit<Schemas["NowItem"], "kind"> & { kind: Schemas["NowItem"]["kind"] | "undone" };
@@ -25,6 +28,7 @@ const LOOKS: Record<string, [label: string, tone: string] | undefined> = {
   failure: ["Failed", "danger"],
   deploy: ["Failed deploy", "danger"],
   undone: ["Undone", "warning"],
+  replaced: ["Replaced", "neutral"],
   promotion: ["Waits for you", "warning"],
   switch: ["Active switch", "warning"],
   rollout: ["Rollout", "info"],
@@ -48,11 +52,22 @@ export function NowItems({ items }: { items: NowItem[] }): ReactNode {
 }
 
 function Item({ item }: { item: NowItem }): ReactNode {
-  const { kind, namespace, request: id, who, keys, message, since, until, action } = item;
+  const { kind, namespace, request: id, keys, since, until, action } = item;
   const request = useReadableRequest(id);
+  const change = useListedWrite(item);
+  const pending = useWrite(change);
+  const undone = useUndoneDeploy(kind === "undone" && !id ? item : undefined);
+  const write = pending ?? undone;
+  const deploy = deployOf(write?.author);
+  const who = item.who ?? write?.author;
+  const replacement = kind === "undone" ? replacementCause(item.message) : undefined;
+  const message = replacement ?? item.message;
   // A standby change is listed if it cannot be activated, or lapses soon.
   const isStandby = Boolean(request?.standby) && request?.state !== "Published";
-  const [label, tone] = kind === "failure" && isStandby ? ["Standby", "danger"] : (LOOKS[kind] ?? [kind, "neutral"]);
+  const [label, tone] =
+    kind === "failure" && isStandby
+      ? ["Standby", "danger"]
+      : (LOOKS[replacement ? "replaced" : kind] ?? [kind, "neutral"]);
   const hasRollout =
     kind === "rollout" || kind === "promotion" || (kind === "failure" && !isStandby && !request?.temporary?.failure);
   const promotesFix = kind === "failure" && action?.action === "promote";
@@ -69,8 +84,17 @@ function Item({ item }: { item: NowItem }): ReactNode {
             />
           </Link>
         )}
+        {deploy && (
+          <strong className="wraps">
+            <Visible text={deployTitle(deploy)} />
+          </strong>
+        )}
       </div>
-      <ValuesOf id={id} keys={keys} />
+      {write && change?.firstIndex == null ? (
+        <WriteValues write={write} keys={keys} />
+      ) : (
+        <ValuesOf id={id} keys={keys} />
+      )}
       {message !== request?.reason && (
         <p className="prose">
           {kind === "switch" ? <Visible text={message} /> : <Message text={capitalized(message)} />}
@@ -83,7 +107,7 @@ function Item({ item }: { item: NowItem }): ReactNode {
               <Visible text={requestName(request)} />
             </span>
           )}
-          {who && <Principal name={who} />}
+          {who && <Author name={who} />}
           {since && <Time at={since} />}
           {until && <Countdown to={until} />}
           {hasRollout && <Link href={urls.browse(namespace, { tab: "rollout" })}>See the rollout</Link>}
@@ -99,6 +123,20 @@ function Item({ item }: { item: NowItem }): ReactNode {
       </div>
     </article>
   );
+}
+
+/** The direct write that `item` is about. An item has no log index, so this is undefined if several writes fit. */
+function useListedWrite({ kind, namespace, request, keys, action }: NowItem): Change | undefined {
+  const isWrite = !request && keys.length > 0 && ["rollout", "promotion", "failure"].includes(kind);
+  const changes = useRollout(namespace, isWrite).data?.changes ?? [];
+  // The promotion beside a failure is that of its fix.
+  const named = kind === "failure" && action?.action === "promote" ? undefined : action?.request;
+  const fitting = changes.filter((change) =>
+    named
+      ? idOf(change) === named
+      : !change.requestId && (change.state === "Failed") === (kind === "failure") && change.keys.join() === keys.join(),
+  );
+  return isWrite && fitting.length === 1 ? fitting[0] : undefined;
 }
 
 /** For a change without a readable request, only its rollout lists the way back. */

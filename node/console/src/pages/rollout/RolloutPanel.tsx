@@ -5,7 +5,7 @@ import { useRollout } from "../../api/rollouts";
 import type { Action, PublishRequest, Rollout, Schemas } from "../../api/types";
 import { DeliveryLabel } from "../../components/DeliveryLabel";
 import { Facts, Label, NamespaceLink } from "../../components/page";
-import { Principal } from "../../components/Principal";
+import { Author } from "../../components/Principal";
 import { ShowMore } from "../../components/ShowMore";
 import { ErrorAlert, Notice } from "../../components/states";
 import { Time } from "../../components/Time";
@@ -14,12 +14,13 @@ import { capitalized, count } from "../../text";
 import { urls } from "../../urls";
 import { ActionButton } from "../actions/ActionButton";
 import { isWayBack } from "../actions/words";
-import { useReadableRequest, ValuesOf } from "../request/RequestValues";
-import { type Change, idOf, nameOf } from "./changes";
+import { useReadableRequest } from "../request/RequestValues";
+import { type Change, idOf } from "./changes";
 import { CheckPlot } from "./CheckPlot";
 import { SkipNotice } from "./SkipNotice";
 import { Steps } from "./Steps";
 import { Workloads } from "./Workloads";
+import { ChangeName, ChangeValues, useWrite } from "./writes";
 
 /** How many changes are shown at first. The number is small because each row fetches its request. */
 const FIRST_CHANGES = 10;
@@ -173,10 +174,12 @@ interface RowProps {
 }
 
 function ChangeRow({ change, actions, isCovered, isShown }: RowProps): ReactNode {
-  const { namespace, requestId, firstIndex, keys, state, message, isActivation } = change;
+  const { namespace, requestId, firstIndex, state, message, isActivation } = change;
   const request = useReadableRequest(requestId);
+  const write = useWrite(change);
+  const author = request?.requestedBy ?? write?.author;
   const open = [...(request?.actions ?? []).filter(isWayBack), ...actions];
-  const name = <Visible text={nameOf(change)} />;
+  const name = <ChangeName change={change} />;
   return (
     <li>
       <div className="grow stack tight">
@@ -187,15 +190,15 @@ function ChangeRow({ change, actions, isCovered, isShown }: RowProps): ReactNode
           <span className="wraps">
             {isShown ? "This request" : requestId ? <Link href={urls.request(requestId)}>{name}</Link> : name}
             {firstIndex != null && " and earlier changes"} in <NamespaceLink path={namespace} />
-            {request && (
+            {author && (
               <>
                 {" "}
-                by <Principal name={request.requestedBy} />
+                by <Author name={author} />
               </>
             )}
           </span>
         </div>
-        {!isShown && <ValuesOf id={firstIndex == null ? requestId : undefined} keys={keys} />}
+        {!isShown && <ChangeValues change={change} />}
         {message && (
           <p className="small prose">
             <Message text={capitalized(message)} />

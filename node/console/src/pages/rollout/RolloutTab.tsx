@@ -8,8 +8,9 @@ import { ShowMore } from "../../components/ShowMore";
 import { Empty, ErrorAlert, Pending } from "../../components/states";
 import { Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
-import { isRunning, nameOf } from "./changes";
+import { isRunning } from "./changes";
 import { RolloutPanel } from "./RolloutPanel";
+import { ChangeName } from "./writes";
 
 const ROWS = 50;
 
@@ -63,9 +64,11 @@ function Pods({ pods }: { pods: Schemas["RolloutPodView"][] }): ReactNode {
 function Readers({ rollout: { readers, changes } }: { rollout: Rollout }): ReactNode {
   const [shown, setShown] = useState(ROWS);
   if (readers.length === 0) return <p className="muted">No application has read over HTTP in the last 24 hours.</p>;
-  const running = changes.filter(isRunning).map(nameOf);
+  const running = changes
+    .filter(isRunning)
+    .map((change, index) => [index > 0 && ", ", <ChangeName key={change.index} change={change} />]);
   const valuesOf = ({ hasChanges, current, isSpared }: Schemas["RolloutReaderView"]): ReactNode => {
-    if (hasChanges && running.length > 0) return <Visible text={running.join(", ")} />;
+    if (hasChanges && running.length > 0) return running;
     if (current) return <Label>{changes.length > 0 ? "Last good values" : "Published values"}</Label>;
     if (isSpared) return <Label>Values without the failed changes</Label>;
     if (changes.some(({ state }) => state === "Failed")) return <Label tone="danger">Perhaps a failed change</Label>;

@@ -4,9 +4,11 @@ import type { ReactNode } from "react";
 import type { Rollout, Schemas } from "../../api/types";
 import { Countdown } from "../../components/Time";
 import { Visible } from "../../components/Visible";
+import { unreadyPods } from "./changes";
 
 /** The stages and the bake, and how far the running changes have come. */
-export function Steps({ rollout: { stages, attempt } }: { rollout: Rollout }): ReactNode {
+export function Steps({ rollout }: { rollout: Rollout }): ReactNode {
+  const { stages, attempt } = rollout;
   const current = !attempt ? -1 : attempt.stage == null ? stages.length : stages.indexOf(attempt.stage);
   return (
     <ol className="steps" aria-label="Stages">
@@ -22,7 +24,7 @@ export function Steps({ rollout: { stages, attempt } }: { rollout: Rollout }): R
           </strong>
           {attempt && index === current && (
             <span className="toned small">
-              <Wait attempt={attempt} />
+              <Wait attempt={attempt} isReady={unreadyPods(rollout).length === 0} />
             </span>
           )}
         </li>
@@ -33,10 +35,12 @@ export function Steps({ rollout: { stages, attempt } }: { rollout: Rollout }): R
 
 function Wait({
   attempt: { hasSoaked, endsAt, awaitsPods, isUrgent },
+  isReady,
 }: {
   attempt: Schemas["AttemptView"];
+  isReady: boolean;
 }): ReactNode {
   if (awaitsPods) return "Waits for a new pod";
-  if (hasSoaked && !isUrgent) return "Ready to promote";
+  if (hasSoaked && !isUrgent) return isReady ? "Ready to promote" : "Not all pods are ready";
   return endsAt ? <Countdown to={endsAt} /> : "Waits for healthy applications";
 }

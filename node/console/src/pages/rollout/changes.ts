@@ -1,4 +1,4 @@
-import type { Schemas } from "../../api/types";
+import type { Rollout, Schemas } from "../../api/types";
 
 export type Change = Schemas["RolloutChangeView"];
 
@@ -13,4 +13,12 @@ export function nameOf({ requestName, requestId, index }: Change): string {
 
 export function isRunning({ state }: Change): boolean {
   return state === "RollingOut" || state === "Baking";
+}
+
+/** The names of the pods that have the running changes and are not ready. One that is leaving does not count. */
+export function unreadyPods({ attempt, observed }: Rollout): string[] {
+  const pods = attempt ? (observed?.workloads.flatMap((workload) => workload.pods) ?? []) : [];
+  return pods
+    .filter(({ hasChanges, health }) => hasChanges && health !== "Ready" && health !== "Terminating")
+    .map(({ name }) => name);
 }

@@ -1,1 +1,0 @@
-import{It as e,Ni as t,Rr as n,pr as r}from"./index-DyWiNy-C.js";var i=t();function a({failure:t}){if(!t)return null;let a=t.rollout?`Failed in ${t.rollout}`:`Failed`;return t.requestId?i.jsx(n,{className:`label`,"data-tone":`danger`,href:r.request(t.requestId),children:a}):i.jsx(e,{tone:`danger`,children:a})}export{a as t};
