@@ -7222,6 +7222,10 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list]
+  # Which revision takes an image back, when `kubectl rollout undo` undoes only a restart by the operator.
+  - apiGroups: [apps]
+    resources: [replicasets, controllerrevisions]
+    verbs: [list]
   # Whether this Kubernetes namespace has opted in to pod admission.
   - apiGroups: [""]
     resources: [namespaces]

@@ -30,6 +30,7 @@ pub(crate) mod pod;
 mod publish_request;
 mod refusals;
 mod review;
+mod rollout_undo;
 mod server;
 mod signer;
 mod state;

@@ -13,6 +13,7 @@ use serde_json::json;
 
 use super::lookup::ApiServerLookup;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
+use super::rollout_undo;
 
 const WORKLOAD_MARKS: [&str; 2] = [ROLLOUT_OPT_IN_ANNOTATION, RELOAD_ANNOTATION];
 /// The field managers that remove only what a person names. `confman` is the plugin.
@@ -53,6 +54,22 @@ fn remembered_marks<'a>(owner: &'a ConfigNamespace, workload: &WorkloadRef) -> O
 }
 
 pub(super) async fn on_workload_update(
+    lookup: &ApiServerLookup,
+    request: &AdmissionRequest<'_>,
+    kind: WorkloadKind,
+) -> Result<Mutation, Denial> {
+    let (kept, of_undo) = tokio::join!(
+        Box::pin(keep_workload_marks(lookup, request, kind)),
+        Box::pin(rollout_undo::warning(&lookup.client, request, kind))
+    );
+    let Mutation { patch, warning } = kept?;
+    Ok(Mutation {
+        patch,
+        warning: of_undo.or(warning),
+    })
+}
+
+async fn keep_workload_marks(
     lookup: &ApiServerLookup,
     request: &AdmissionRequest<'_>,
     kind: WorkloadKind,

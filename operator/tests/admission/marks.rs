@@ -9,7 +9,7 @@ use confman_operator_testing::kubernetes;
 use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::{World, assert_denied};
 use jiff::Timestamp;
-use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::apps::v1::{Deployment, ReplicaSet};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Service};
 use kube::api::{ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
@@ -101,6 +101,56 @@ async fn workload_loses_its_marks_only_on_purpose() {
     list_in_stage(&world, "other").await;
     let replaced = replace(&workloads, Some("helm"), 80).await.expect("it is allowed");
     assert_eq!(marks_of(&replaced), [false; 3]);
+}
+
+/// Restarts the workload as the operator would, replaces it, and returns the warnings of the API server.
+async fn warnings_of_undo(world: &World, workloads: &Api<Deployment>, query: &str, port: u16) -> String {
+    mark(workloads, "confman").await;
+    let mut workload = workloads.must_get("web").await;
+    workload.metadata.resource_version = None;
+    workload.spec = manifest(port).spec;
+    let path = format!("/apis/apps/v1/namespaces/{}/deployments/web{query}", world.namespace);
+    let request = http::Request::put(path).header("content-type", "application/json");
+    let body = json!(workload).to_string().into_bytes();
+    let request = request.body(body.into()).expect("a request");
+    let response = kubernetes::client("admin").await.send(request).await;
+    let response = response.expect("an answer");
+    assert_eq!(response.status(), 200);
+    let warnings = response.headers().get_all("warning").iter();
+    warnings.map(|text| text.to_str().expect("text")).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undo_of_only_a_restart_names_the_revision_with_the_previous_template() {
+    let (world, workloads) = installed().await;
+    let warning = warnings_of_undo(&world, &workloads, "", 80).await;
+    assert!(warning.contains("rollout history deployment/web"), "{warning}");
+
+    let uid = workloads.must_get("web").await.uid();
+    let owner = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "uid": uid});
+    let replica_sets = world.api::<ReplicaSet>("admin").await;
+    for (revision, port) in [("1", 78), ("2", 79), ("3", 80)] {
+        let mut spec = json!(manifest(port).spec);
+        spec["template"]["metadata"]["labels"]["pod-template-hash"] = json!(revision);
+        let metadata = json!({"name": format!("web-{revision}"), "labels": {"app": "web"}, "ownerReferences": [owner],
+            "annotations": {"deployment.kubernetes.io/revision": revision}});
+        replica_sets
+            .must_create(json!({"metadata": metadata, "spec": spec}))
+            .await;
+    }
+    let command = format!(
+        "kubectl -n {} rollout undo deployment/web --to-revision=2",
+        world.namespace
+    );
+    // On a busy machine, the list can come too late.
+    eventually("the warning names the revision", async || {
+        let warning = warnings_of_undo(&world, &workloads, "", 80).await;
+        ensure(warning.contains(&command), warning)
+    })
+    .await;
+    for (query, port) in [("?fieldManager=kubectl-edit", 80), ("", 79)] {
+        assert_eq!(warnings_of_undo(&world, &workloads, query, port).await, "", "{query}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
