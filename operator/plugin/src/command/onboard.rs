@@ -71,6 +71,7 @@ pub(super) use self::observe::find_role;
 pub(super) use self::pod_admission::label_command;
 pub(super) use self::progress::Approval;
 pub(super) use self::write::{Write, is_applied_by_argo_cd, is_applied_by_gitops, manifest};
+pub(super) use self::writers::deployer_obstacle;
 use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::{confirm, print_notice};

@@ -43,7 +43,8 @@ pub(crate) struct Status {
     /// Name of the `ConfigNamespace`, or the path of a namespace. Default: the topmost one.
     #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     name: Option<String>,
-    /// Wait until the last deploy of each adopted `ConfigMap` is in effect. Fails if one was undone, refused or ignored.
+    /// Wait until the last deploy of each adopted `ConfigMap` is in effect. Fails if one was undone, refused or ignored,
+    /// or if its release has failed.
     #[arg(long)]
     wait_for_deploy: bool,
     /// Maximum time to wait, such as 30m. Default: no limit.

@@ -7,12 +7,13 @@ use confman_translate::config_map::standing::accepted_projections;
 use confman_translate::rollout::resolve_stages;
 use confman_translate::workload::resource;
 use confman_translate::{pod_template, users};
-use kube::ResourceExt as _;
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::DynamicObject;
+use kube::{Api, ResourceExt as _};
 
 use super::finding::Finding;
 use crate::client::connection::Connection;
-use crate::command::onboard::label_command;
+use crate::command::onboard::{deployer_obstacle, label_command};
 use crate::failure::kube_failure;
 use crate::objects::canary_limits;
 use crate::objects::workloads::is_uninstalled;
@@ -125,14 +126,17 @@ async fn check_deploys(connection: &Connection, objects: &[ConfigNamespace]) -> 
         is_operator_running: true,
         has_canary_label: true,
     };
-    let findings = deployed.into_iter().filter_map(|(object, name)| {
-        let cause = surroundings.find_obstacle(object, name)?;
-        Some(Finding::warning(
-            "canary",
-            format!("a deploy of ConfigMap {name} gets no canary: {cause}"),
-        ))
-    });
-    findings.collect()
+    let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
+    let mut findings = Vec::new();
+    for (object, name) in deployed {
+        let map = api.get(name).await.ok();
+        let of_pods = || surroundings.find_obstacle(object, name).map(|cause| cause.to_string());
+        if let Some(cause) = map.as_ref().and_then(deployer_obstacle).or_else(of_pods) {
+            let message = format!("a deploy of ConfigMap {name} gets no canary: {cause}");
+            findings.push(Finding::warning("canary", message));
+        }
+    }
+    findings
 }
 
 /// The operator's verdict can be two minutes late, so the pod template is checked too, if it could be read.

@@ -11,10 +11,8 @@ use confman_crds::{
 use confman_formats::write::to_flat_text;
 use confman_translate::adoption;
 use confman_translate::config_map::copies::CopyKind;
-use confman_translate::workload::Origin;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
-use kube::api::DynamicObject;
 
 use super::observe::{State, Team};
 use super::plan;
@@ -23,8 +21,9 @@ use crate::command::onboard::{is_applied_by_argo_cd, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::conditions::find_true;
 use crate::objects::delegation::is_within;
+use crate::objects::workloads::restart_command;
 use crate::output::actions;
-use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::projection;
 use crate::request::waiting::is_returning;
 use crate::text::{comma_separated, shown_keys};
@@ -257,16 +256,6 @@ fn used_copy_warning(team: &Team, state: &State, name: &str) -> String {
          return them to the shared ConfigMap:\n  {}\nOnce they are replaced, run:\n  {delete}",
         Vec::from_iter(commands).join("\n  ")
     )
-}
-
-fn restart_command(namespace: &str, pod: &DynamicObject) -> String {
-    match Origin::of(&pod.metadata).map(|origin| (origin.kind, shell_quote(origin.name))) {
-        Some(("Rollout", name)) => format!("kubectl argo rollouts -n {namespace} restart {name}"),
-        Some((kind @ ("Deployment" | "StatefulSet" | "DaemonSet"), name)) => {
-            format!("kubectl -n {namespace} rollout restart {}/{name}", kind.to_lowercase())
-        }
-        Some(_) | None => format!("# let pod {} end, or replace it", pod.name_any()),
-    }
 }
 
 fn config_map_warnings(team: &Team, state: &State, map: &ConfigMap) -> Vec<String> {

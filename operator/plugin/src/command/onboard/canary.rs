@@ -197,17 +197,23 @@ pub(super) fn limits(input: &Input, state: &State, plan: &Plan) -> Vec<String> {
         return Vec::new();
     };
     let restarts = input.args.restarts() && !input.args.reload;
-    let mut limits = canary_limits::find(&workload.reference(), &workload.object, restarts);
     let adopted: Vec<_> = plan.adoptions.iter().map(|it| it.config_map_name.clone()).collect();
-    for sharer in state.consumers.sharers(workload, &adopted) {
-        limits.extend(canary_limits::find(&sharer.reference(), &sharer.object, true));
+    let sharers = state.consumers.sharers(workload, &adopted);
+    let mut members = vec![(workload, restarts)];
+    members.extend(sharers.iter().map(|sharer| (sharer, true)));
+    members.retain(|(member, _)| !plan.left_out.contains(&member.reference()));
+    if members.is_empty() {
+        return Vec::new();
     }
+    let limits = members
+        .into_iter()
+        .flat_map(|(member, restarts)| canary_limits::find(&member.reference(), &member.object, restarts));
     let object = state
         .origin
         .as_ref()
         .map(|it| &it.object)
         .or(state.config_namespace.as_ref());
-    let notes = limits.iter().map(|limit| format!("{}; {}", limit.message, limit.fix));
+    let notes = limits.map(|limit| format!("{}; {}", limit.message, limit.fix));
     notes
         .chain(canary_limits::without_metric_check(input.args.path.as_str(), object))
         .collect()

@@ -40,15 +40,16 @@ pub(crate) struct Onboard {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", requires = "adopt", conflicts_with = "reader")]
     pub(super) accept_deploys: Option<bool>,
     /// The program reloads a mounted directory, so a change replaces only its canary, and never a single replica.
-    #[arg(long, requires = "adopt", conflicts_with_all = ["reader", "restart"])]
+    #[arg(long, requires = "adopt", conflicts_with = "reader")]
     pub(super) reload: bool,
     /// Let the workload read over HTTP instead: grant its ServiceAccount viewer, and give its pods a token, the CA and the
     /// address.
     #[arg(long, requires = "target", conflicts_with_all = ["config_maps", "allow_credentials"])]
     pub(super) reader: bool,
-    /// The application reads only at start-up, so each change replaces its pods. Implied without --reader.
+    /// The application reads only at start-up, so each change replaces its pods. Implied without --reader, unless a restart
+    /// means downtime.
     #[arg(long, requires = "target")]
-    restart: bool,
+    pub(super) restart: bool,
     /// How long the canary must stay healthy, if its stage is new. Default: 2m, or longer for slow liveness probes.
     #[arg(long, value_name = "DURATION", value_parser = Period::parse, requires = "target")]
     pub(super) soak: Option<Period>,

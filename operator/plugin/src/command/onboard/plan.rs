@@ -1,7 +1,7 @@
 //! What an onboarding still lacks: `planner` computes it, and `print` and `apply` carry it out.
 
 use confman_api::setting_name::FOLDER_SEPARATOR;
-use confman_crds::{Projection, PublishRequest};
+use confman_crds::{Projection, PublishRequest, WorkloadRef};
 use kube::Resource;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -38,6 +38,8 @@ pub(super) struct Plan {
     pub(super) awaited_maps: Vec<String>,
     /// The projections of the chosen `ConfigMap`s that are adopted, or will be.
     pub(super) adoptions: Vec<Projection>,
+    /// The workloads that join no rollout, because a restart means downtime.
+    pub(super) left_out: Vec<WorkloadRef>,
     /// What a reader still lacks.
     pub(super) reader_obstacle: Option<String>,
     /// The `ConfigMap`s that the workload still uses and will give up.

@@ -174,18 +174,20 @@ fn plan_rollout(
     let mut object = desired.clone();
     let patch = match canary {
         Canary::Present => None,
-        Canary::Planned => {
-            plan.notes.extend(canary::caveat(input, state, workload, &plan.sources));
-            canary::add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
-        }
+        Canary::Planned => canary::add_to_rollout(input, &mut object, workload.reference(), auto_undo)?,
         Canary::Unavailable => {
             config_namespace::legacy_add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
         }
     };
     if let Some(patch) = patch {
+        if !restarts::may_join(input, workload, true, &plan.sources, &mut plan.notes) {
+            plan.left_out.push(workload.reference());
+            return Ok(desired.clone());
+        }
         plan.switch.push(patch);
-        plan.notes
-            .extend(restarts::downtime_warning(input, workload, &plan.sources));
+        if canary == Canary::Planned {
+            plan.notes.extend(canary::caveat(input, state, workload, &plan.sources));
+        }
         plan.notes.extend(undo::unobservable_warning(input, state, workload));
     }
     Ok(object)

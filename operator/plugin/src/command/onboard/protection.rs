@@ -7,6 +7,7 @@ use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
 use super::workload::{Workload, restart_obstacle};
+use super::writers::deployer_obstacle;
 use crate::governance::Governed as _;
 
 /// Returns what has yet to happen. What waiting cannot change, such as a workload without replicas, has a note instead.
@@ -43,12 +44,19 @@ pub(super) fn find_no_canary(input: &Input, state: &State, plan: &Plan) -> Optio
 /// Whether deploys get a canary once there is no `obstacle`.
 pub(super) fn tests_deploys(input: &Input, state: &State, plan: &Plan) -> bool {
     let has_canary = |workload: &Workload| can_restart(workload) && canary::is_restarted(state, &workload.reference());
-    !plan.deployed_maps().is_empty()
+    !tested_maps(state, plan).is_empty()
         && state.pod_admission.is_labelled
         && state.pod_admission.fix(input).is_none()
         && plan.workload.as_ref().is_some_and(has_canary)
 }
 
-fn can_restart(workload: &Workload) -> bool {
+/// Returns the `ConfigMap`s that accept deploys, and whose deployer can get a canary.
+pub(super) fn tested_maps(state: &State, plan: &Plan) -> Vec<String> {
+    let mut names = plan.deployed_maps();
+    names.retain(|name| state.config_maps.get(name).and_then(deployer_obstacle).is_none());
+    names
+}
+
+pub(super) fn can_restart(workload: &Workload) -> bool {
     workload.replicas().desired > 0 && restart_obstacle(workload).is_none()
 }

@@ -1,4 +1,4 @@
-//! Warns when a restart means downtime, and plans `--reload` for a program that needs no restart.
+//! Keeps restarts off where they mean downtime, and plans `--reload` for a program that needs no restart.
 
 use confman_crds::{RELOAD_ANNOTATION, WorkloadKind};
 use confman_translate::pod_template::Reference;
@@ -56,22 +56,38 @@ fn reloads(workload: &Workload) -> bool {
         .is_some_and(|value| value == "true")
 }
 
-pub(super) fn downtime_warning(input: &Input, workload: &Workload, config_maps: &[String]) -> Option<String> {
+/// Decides whether `workload` may join a rollout, and notes any downtime. `is_named` is false if it only shares a `ConfigMap`
+/// with the workload that the flags are for.
+pub(super) fn may_join(
+    input: &Input,
+    workload: &Workload,
+    is_named: bool,
+    config_maps: &[String],
+    notes: &mut Vec<String>,
+) -> bool {
     let references = managed_references(input, workload, config_maps);
-    let mounts_directory = references.iter().any(|it| it.is_refreshed);
-    let reloads_all = reloads(workload) && mounts_directory && references.iter().all(|it| it.is_refreshed);
-    if !input.args.restarts() || reloads_all {
-        return None;
+    let has_only_directories = !references.is_empty() && references.iter().all(|it| it.is_refreshed);
+    let needs_restarts = input.args.restarts() && !(reloads(workload) && has_only_directories);
+    let Some(cause) = downtime_cause(workload).filter(|_| needs_restarts) else {
+        return true;
+    };
+    if is_named && input.args.restart {
+        notes.push(format!(
+            "each change that restarts {workload} means downtime, because {cause}"
+        ));
+        return true;
     }
-    let cause = downtime_cause(workload)?;
-    let advice = if mounts_directory && !reloads(workload) {
-        ". If its program reloads its files, onboard it with --adopt --reload"
+    let reload = if has_only_directories {
+        ", or with --adopt --reload if its program reloads its files"
     } else {
         ""
     };
-    Some(format!(
-        "each change that restarts {workload} means downtime, because {cause}{advice}"
-    ))
+    notes.push(format!(
+        "a restart of {workload} means downtime, because {cause}. So it joins no rollout: Confman never restarts it, and \
+         it gets each change as in plain Kubernetes. For a canary, onboard it again with two replicas and a rolling \
+         update{reload}, or with --restart to accept the downtime"
+    ));
+    false
 }
 
 fn downtime_cause(workload: &Workload) -> Option<&'static str> {

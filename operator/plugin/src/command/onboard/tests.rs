@@ -497,7 +497,7 @@ fn stateful_set_is_switched_and_gets_undo_only_if_it_replaces_its_pods() {
         (json!({"rollingUpdate": {"partition": 1}}), Some("lower it to 0")),
         (json!({"type": "OnDelete"}), Some("when you delete it")),
     ] {
-        let (mut objects, line) = (Objects::at_version_4(), "/teams/shop sts/web");
+        let (mut objects, line) = (Objects::at_version_4(), "/teams/shop sts/web --restart");
         let web = objects.get("Deployment", "web");
         (web["kind"], web["spec"]["updateStrategy"]) = (json!("StatefulSet"), strategy);
         objects.project();

@@ -1,5 +1,6 @@
 //! Tells who writes a `ConfigMap`: a deployer, or another controller.
 
+use confman_translate::config_map::deploys::{helm, is_deployer};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::ResourceExt as _;
@@ -47,6 +48,28 @@ pub(super) fn has_deployer(map: &ConfigMap) -> bool {
         || is_applied_by_argo_cd(map)
         || is_applied_from_manifest(map)
         || content_managers(map).any(|manager| contains_any(manager, &DEPLOYERS))
+}
+
+/// Returns why no deploy of `map` gets a canary, if that is due to its deployer.
+pub(crate) fn deployer_obstacle(map: &ConfigMap) -> Option<String> {
+    if helm::lacks_signal(&map.metadata) {
+        return Some(helm::NO_SIGNAL.to_owned());
+    }
+    // An adoption takes the content out of the entries of plain updates, so all entries count.
+    let mut managers = map.managed_fields().iter().filter_map(|entry| entry.manager.as_deref());
+    if managers.clone().any(is_deployer) {
+        return None;
+    }
+    let other = managers.find(|manager| contains_any(manager, &DEPLOYERS))?;
+    let advice = if contains_any(other, &["pulumi"]) {
+        ". Set enableConfigMapMutable in Pulumi's provider, or it replaces a ConfigMap that has changed"
+    } else {
+        ""
+    };
+    Some(format!(
+        "{other} writes it, and only kubectl apply, Helm, Flux and Argo CD get one. Its edits take effect at once, and \
+         are recorded{advice}"
+    ))
 }
 
 /// Names the controller that writes the content of `map`, if there is a sign of one.

@@ -9,7 +9,7 @@ use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::plan::Plan;
 use crate::command::onboard::write::{Write, is_applied_by_argo_cd, is_applied_by_gitops};
-use crate::command::onboard::writers::has_deployer;
+use crate::command::onboard::writers::{deployer_obstacle, has_deployer};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::{JsonPatch, add};
 use crate::text::comma_separated;
@@ -65,6 +65,11 @@ fn add_notes(state: &State, plan: &mut Plan) {
         "with acceptDeploys, whoever may update ConfigMap {} publishes its keys without a review in Confman",
         comma_separated(&names)
     ));
+    for name in &names {
+        let obstacle = state.config_maps.get(name).and_then(deployer_obstacle);
+        plan.notes
+            .extend(obstacle.map(|cause| format!("a deploy of ConfigMap {name} gets no canary: {cause}")));
+    }
     if names
         .iter()
         .filter_map(|name| state.config_maps.get(name))

@@ -9,7 +9,7 @@ use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::plan::Plan;
 use crate::command::onboard::workload::{Workload, restart_obstacle, to_patch};
-use crate::command::onboard::{restarts, switch, undo};
+use crate::command::onboard::{protection, restarts, switch, undo};
 use crate::failure::Failure;
 use crate::objects::json_patch::JsonPatch;
 
@@ -24,31 +24,32 @@ pub(super) fn join(
     let config_maps: Vec<_> = plan.adoptions.iter().map(|it| it.config_map_name.clone()).collect();
     let mut joining = Vec::new();
     for mut member in members(input, state, workload, &config_maps, &mut plan.notes) {
-        let mut annotations = Vec::new();
-        if input.args.reload && member.reference() == workload.reference() {
+        let (is_named, mut annotations) = (member.reference() == workload.reference(), Vec::new());
+        if input.args.reload && is_named {
             annotations.extend(restarts::mark_as_reloading(&mut member));
         }
         annotations.extend(switch::opt_in(input, &member)?);
         let opt_in = to_patch(&member, annotations);
         if canary::is_restarted(state, &member.reference()) {
             restore_opt_in(opt_in, &mut plan.repairs);
-        } else if canary::choose(input, state, &member, &mut plan.notes) == Canary::Planned {
+        } else if canary::choose(input, state, &member, &mut plan.notes) != Canary::Planned {
+            plan.notes
+                .push(format!("no change restarts {member} until a rollout lists it"));
+        } else if restarts::may_join(input, &member, is_named, &config_maps, &mut plan.notes) {
             plan.switch.extend(opt_in);
             joining.push(member);
         } else {
-            plan.notes
-                .push(format!("no change restarts {member} until a rollout lists it"));
+            plan.left_out.push(member.reference());
         }
     }
     let Some(first) = joining.first() else {
         return Ok(Undo::Unchanged);
     };
     let auto_undo = undo::choose(input, state, object, first, Canary::Planned, &mut plan.notes);
-    let mut operations = Vec::new();
+    let (tested_maps, mut operations) = (protection::tested_maps(state, plan), Vec::new());
     for member in &joining {
+        plan.notes.extend(describe_gain(member, &tested_maps));
         plan.notes.extend(canary::caveat(input, state, member, &config_maps));
-        plan.notes
-            .extend(restarts::downtime_warning(input, member, &config_maps));
         if let Some(owner) = member.template_owner() {
             plan.notes.push(format!(
                 "{member} runs the pod template of {owner}, and joins the stage in its place"
@@ -69,6 +70,38 @@ pub(super) fn join(
     }
     plan.switch.extend(JsonPatch::new(object, operations));
     Ok(auto_undo)
+}
+
+/// Says what the rollout gives `workload`. `tested_maps` are the `ConfigMap`s whose deploys can get a canary.
+fn describe_gain(workload: &Workload, tested_maps: &[String]) -> Option<String> {
+    if !protection::can_restart(workload) {
+        return None;
+    }
+    if !workload.config_maps().iter().any(|it| tested_maps.contains(&it.name)) {
+        return Some(format!(
+            "{workload} gains a canary for each change that is made through Confman"
+        ));
+    }
+    Some(match find_checksum(workload) {
+        Some(annotation) => format!(
+            "the annotation {annotation} gives {workload} a new pod template with each edit. As with `kubectl rollout \
+             restart`, its old pods now keep the old file, but a bad edit gets no undo. For a canary and an undo, remove \
+             that annotation: Confman restarts the pods"
+        ),
+        None => format!(
+            "{workload} gains a canary: a deployed edit reaches one pod first, and is undone if that fails. With a \
+             checksum annotation or `kubectl rollout restart`, old pods keep the old file, but the edit gets no undo"
+        ),
+    })
+}
+
+/// Finds an annotation of the pod template by which a chart restarts the pods when a `ConfigMap` changes.
+fn find_checksum(workload: &Workload) -> Option<String> {
+    let annotations = workload.template().metadata?.annotations?;
+    annotations.into_keys().find(|name| {
+        let name = name.to_lowercase();
+        (name.contains("checksum") || name.ends_with("hash")) && !name.contains("secret")
+    })
 }
 
 fn members(

@@ -276,8 +276,8 @@ fn reload_marks_only_the_named_workload_and_needs_a_directory() {
 }
 
 #[test]
-fn restart_with_downtime_is_noted_unless_the_program_reloads() {
-    for (kind, replicas, strategy, is_noted) in [
+fn restart_with_downtime_is_turned_on_only_on_request() {
+    for (kind, replicas, strategy, has_downtime) in [
         ("Deployment", 3, json!({"type": "Recreate"}), true),
         ("Deployment", 1, json!({"rollingUpdate": {"maxSurge": "0%"}}), true),
         ("Deployment", 1, Value::Null, false),
@@ -290,14 +290,37 @@ fn restart_with_downtime_is_noted_unless_the_program_reloads() {
         web["kind"] = json!(kind);
         web["spec"]["replicas"] = json!(replicas);
         web["spec"]["strategy"] = strategy;
-        assert_eq!(
-            objects.plan(ADOPT).notes.concat().contains("downtime"),
-            is_noted,
-            "{kind}"
-        );
-        let reloading = objects.plan(&format!("{ADOPT} --reload --configmap files"));
-        assert!(!reloading.notes.concat().contains("downtime"), "{kind}");
+        for (flags, is_noted, joins) in [
+            ("", has_downtime, !has_downtime),
+            (" --restart", has_downtime, true),
+            (" --reload", has_downtime, !has_downtime),
+            (" --reload --restart", has_downtime, true),
+            (" --reload --configmap files", false, true),
+        ] {
+            let plan = objects.plan(&format!("{ADOPT}{flags}"));
+            let has_rollout = plan.switch.iter().any(|patch| patch.resource.kind == "ConfigNamespace");
+            let found = (plan.notes.concat().contains("downtime"), has_rollout);
+            assert_eq!(found, (is_noted, joins), "{kind}{flags}");
+        }
     }
+}
+
+#[test]
+fn sharer_with_downtime_stays_out_of_the_rollout() {
+    let mut objects = Objects::new().at_version_6();
+    objects.add_sharer("StatefulSet", &json!({"name": "db"}));
+    objects.finish_adoption(&format!("{ADOPT} --restart"));
+    let expected = json!([{"kind": "Deployment", "name": "web"}]);
+    assert_eq!(objects.spec()["rollout"]["stages"][0]["workloads"], expected);
+    assert!(objects.get("StatefulSet", "db")["metadata"]["annotations"].is_null());
+}
+
+#[test]
+fn move_turns_on_no_restart_with_downtime() {
+    let mut objects = Objects::after_setup().at_version_6();
+    objects.get("Deployment", "web")["spec"]["strategy"] = json!({"type": "Recreate"});
+    assert!(objects.switch().contains("--restart to accept the downtime"));
+    assert!(objects.spec()["rollout"].is_null());
 }
 
 #[test]

@@ -102,6 +102,32 @@ fn deployer_raises_the_question_unless_the_flag_answers_it() {
 }
 
 #[test]
+fn gain_of_a_workload_depends_on_its_checksum() {
+    let mut objects = at_version_7();
+    objects.assert_noted(ADOPT, "web gains a canary for each change that is made through Confman");
+    objects.assert_noted(ACCEPT, "web gains a canary: a deployed edit");
+    objects.get("Deployment", "web")["spec"]["template"]["metadata"] =
+        json!({"annotations": {"checksum/a-secret": "1", "checksum/config": "2"}});
+    objects.assert_noted(ACCEPT, "the annotation checksum/config gives Deployment web");
+}
+
+#[test]
+fn deployer_that_gets_no_canary_is_named() {
+    for (manager, fragment) in [
+        ("HashiCorp", "env gets no canary: HashiCorp writes it"),
+        ("pulumi-kubernetes-1f2e", "enableConfigMapMutable"),
+    ] {
+        let mut objects = at_version_7();
+        objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": manager}]);
+        objects.assert_noted(ACCEPT, fragment);
+        objects.assert_noted(&format!("{ACCEPT} --configmap env"), "made through Confman");
+    }
+    let mut objects = at_version_7();
+    objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "kustomize-controller"}]);
+    assert!(!objects.plan(ACCEPT).notes.concat().contains("gets no canary"));
+}
+
+#[test]
 fn content_of_a_controller_is_adopted_only_by_name() {
     for (manager, field, adopted) in [
         ("service-ca-operator", "f:data", 1),
