@@ -42,7 +42,8 @@ runs:
     # A fresh checkout compiles the workspace's own crates again in any case.
     - if: inputs.mode == 'save'
       shell: bash
-      run: cargo clean --workspace --locked --target-dir ~/.cache/confman/target
+      # From Rust 1.97, --target-dir demands a CACHEDIR.TAG, which is missing because e2e/scripts/prepare creates the folder.
+      run: CARGO_TARGET_DIR=~/.cache/confman/target cargo clean --workspace --locked
     - if: inputs.mode == 'save'
       uses: actions/cache/save@v5
       with:
