@@ -123,32 +123,26 @@ async fn warnings_of_undo(world: &World, workloads: &Api<Deployment>, query: &st
 #[tokio::test(flavor = "multi_thread")]
 async fn undo_of_only_a_restart_names_the_revision_with_the_previous_template() {
     let (world, workloads) = installed().await;
-    let warning = warnings_of_undo(&world, &workloads, "", 80).await;
-    assert!(warning.contains("rollout history deployment/web"), "{warning}");
-
-    let uid = workloads.must_get("web").await.uid();
-    let owner = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "web", "uid": uid});
     let replica_sets = world.api::<ReplicaSet>("admin").await;
-    for (revision, port) in [("1", 78), ("2", 79), ("3", 80)] {
-        let mut spec = json!(manifest(port).spec);
-        spec["template"]["metadata"]["labels"]["pod-template-hash"] = json!(revision);
-        let metadata = json!({"name": format!("web-{revision}"), "labels": {"app": "web"}, "ownerReferences": [owner],
-            "annotations": {"deployment.kubernetes.io/revision": revision}});
-        replica_sets
-            .must_create(json!({"metadata": metadata, "spec": spec}))
-            .await;
-    }
-    let command = format!(
-        "kubectl -n {} rollout undo deployment/web --to-revision=2",
-        world.namespace
-    );
-    // On a busy machine, the list can come too late.
-    eventually("the warning names the revision", async || {
-        let warning = warnings_of_undo(&world, &workloads, "", 80).await;
-        ensure(warning.contains(&command), warning)
+    let first = eventually("the first revision exists", async || {
+        let listed = replica_sets.list(&ListParams::default()).await.expect("a list");
+        listed.items.first().map(ReplicaSet::name_any).ok_or("there is none")
     })
     .await;
-    for (query, port) in [("?fieldManager=kubectl-edit", 80), ("", 79)] {
+    replace(&workloads, Some("helm"), 81).await.expect("it is allowed");
+    let expect_advice = async |advice: &str| {
+        let command = format!("kubectl -n {} rollout {advice}", world.namespace);
+        // On a busy machine, the list can come too late.
+        eventually("the warning has the command", async || {
+            let warning = warnings_of_undo(&world, &workloads, "", 81).await;
+            ensure(warning.contains(&command), warning)
+        })
+        .await;
+    };
+    expect_advice("undo deployment/web --to-revision=1").await;
+    replica_sets.must_delete(&first).await;
+    expect_advice("history deployment/web").await;
+    for (query, port) in [("?fieldManager=kubectl-edit", 81), ("", 80)] {
         assert_eq!(warnings_of_undo(&world, &workloads, query, port).await, "", "{query}");
     }
 }
