@@ -15,8 +15,3 @@ export function deployOf(author: string | undefined): Deploy | undefined {
 export function deployTitle({ configMap }: Deploy): string {
   return `Deploy of ConfigMap ${configMap}`;
 }
-
-/** The cause, if the message of an automatic undo says that a deploy gave way to a newer one instead of failing. */
-export function replacementCause(message: string): string | undefined {
-  return /^undone by the operator: (a newer deploy\b.*)$/s.exec(message)?.[1];
-}

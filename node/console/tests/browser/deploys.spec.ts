@@ -62,12 +62,12 @@ test("a deploy is shown with its ConfigMap, user and diff", async ({ node, open 
   await expect(page.getByRole("article", { name: "Deploy in /shop" })).toContainText("By <b>eve</b> (reported)");
 });
 
-test("Now tells a deploy that was replaced from one that was undone", async ({ node, open }) => {
+test("Now shows an undone deploy with its diff and cause", async ({ node, open }) => {
   await startCanary(node);
   await write(node, "ada", 80);
   const { items } = await node.call<Schemas["VersionPage"]>("ada", "GET", "/history/shop/app.conf");
   const undo = { kind: "failure", namespace: "/shop", keys: ["app.conf"], since: items[0]?.publishedAt };
-  let cause = "a pod crashed";
+  const cause = "a pod crashed";
   const page = await open("ada", "/cluster");
   await showBobAsDeploy(page);
   await page.route(/\/api\/v1\/now(\?|$)/, (route) =>
@@ -77,12 +77,6 @@ test("Now tells a deploy that was replaced from one that was undone", async ({ n
   await expect(page.getByRole("article", { name: "Undone in /shop" })).toContainText(
     /Deploy of ConfigMap web.*port 80.*port 81.*a pod crashed.*eve/,
   );
-
-  cause = "a newer deploy or pod template replaces its canary";
-  await page.reload();
-  const replaced = page.getByRole("article", { name: "Replaced in /shop" });
-  await expect(replaced).toContainText(/Deploy of ConfigMap web.*A newer deploy/);
-  await expect(replaced).not.toContainText(/undone/i);
 });
 
 test("Promote is not green while a pod with the change is not ready", async ({ node, open }) => {

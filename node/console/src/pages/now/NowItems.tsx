@@ -8,7 +8,7 @@ import { Author } from "../../components/Principal";
 import { ShowMore } from "../../components/ShowMore";
 import { Countdown, Time } from "../../components/Time";
 import { Message, Visible } from "../../components/Visible";
-import { deployOf, deployTitle, replacementCause } from "../../deploys";
+import { deployOf, deployTitle } from "../../deploys";
 import { capitalized } from "../../text";
 import { requestName, titleOf } from "../../title";
 import { urls } from "../../urls";
@@ -28,7 +28,6 @@ const LOOKS: Record<string, [label: string, tone: string] | undefined> = {
   failure: ["Failed", "danger"],
   deploy: ["Failed deploy", "danger"],
   undone: ["Undone", "warning"],
-  replaced: ["Replaced", "neutral"],
   promotion: ["Waits for you", "warning"],
   switch: ["Active switch", "warning"],
   rollout: ["Rollout", "info"],
@@ -60,14 +59,10 @@ function Item({ item }: { item: NowItem }): ReactNode {
   const write = pending ?? undone;
   const deploy = deployOf(write?.author);
   const who = item.who ?? write?.author;
-  const replacement = kind === "undone" ? replacementCause(item.message) : undefined;
-  const message = replacement ?? item.message;
+  const { message } = item;
   // A standby change is listed if it cannot be activated, or lapses soon.
   const isStandby = Boolean(request?.standby) && request?.state !== "Published";
-  const [label, tone] =
-    kind === "failure" && isStandby
-      ? ["Standby", "danger"]
-      : (LOOKS[replacement ? "replaced" : kind] ?? [kind, "neutral"]);
+  const [label, tone] = kind === "failure" && isStandby ? ["Standby", "danger"] : (LOOKS[kind] ?? [kind, "neutral"]);
   const hasRollout =
     kind === "rollout" || kind === "promotion" || (kind === "failure" && !isStandby && !request?.temporary?.failure);
   const promotesFix = kind === "failure" && action?.action === "promote";
