@@ -100,6 +100,8 @@ pub enum Feature {
     InstantRollbackRequests,
     /// A namespace can be created above existing ones, and what it would loosen for them waits in a governance request.
     LateParents,
+    /// The stages of a rollout can test a deploy on top of a temporary value.
+    DeployTrials,
 }
 
 impl Feature {
@@ -141,7 +143,7 @@ impl Feature {
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
             Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts | Self::UnreviewedRequests => 7,
-            Self::InstantRollbackRequests | Self::LateParents => 8,
+            Self::InstantRollbackRequests | Self::LateParents | Self::DeployTrials => 8,
         }
     }
 

@@ -6,12 +6,14 @@ mod record;
 use std::sync::Arc;
 
 pub use self::record::{DeployProgress, DeployRecord, written_together};
+use crate::cluster_version::Feature;
 pub use crate::deploy_scope::{DEPLOYS_LABEL, DeployScope, DeployScopes};
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::ConfigNamespace;
 use crate::outcome::Rejection;
+use crate::proposal::DeployedValue;
 use crate::state::StateView;
 use crate::unsettled::{History, Stack, Unsettled, Withheld};
 use crate::value::{ConfigValue, ValueType};
@@ -76,6 +78,33 @@ impl DeployBase {
             is_secret,
             unfinished,
         })
+    }
+
+    /// Whether a staged deploy of `change` is a trial: it was merged into the temporary value of `key`, and is to be withdrawn
+    /// after the stages, so that the temporary value still ends by itself.
+    pub fn is_trial<V: StateView>(
+        view: &V,
+        lineage: &[Arc<ConfigNamespace>],
+        key: &ConfigKey,
+        change: &DeployedValue,
+    ) -> Result<bool, V::Error> {
+        let has_stages = |own: &&Arc<ConfigNamespace>| own.rollout_plan().is_some_and(|plan| plan.restarts_pods());
+        let Some(own) = lineage.first().filter(has_stages) else {
+            return Ok(false);
+        };
+        let stack = History::new(view).stack(&own.path, key, &withheld_from_config_maps(lineage))?;
+        let Some(stack) = stack.filter(|_| change.value.is_some()) else {
+            return Ok(false);
+        };
+        let mut layers = stack.unsettled.iter();
+        let served = layers.find(|(_, it)| !it.change.has_failed() || it.change.is_activation());
+        let Some((layer, _)) = served.filter(|(layer, _)| layer.temporary.is_some()) else {
+            return Ok(false);
+        };
+        let digest = History::new(view).value(&own.path, key, layer.number)?;
+        let digest = digest.as_ref().map(file_digest);
+        let is_own_edit = change.before == digest && change.value.as_ref().map(file_digest) != digest;
+        Ok(is_own_edit && layer.digest != stack.settled.digest && view.has(Feature::DeployTrials)?)
     }
 
     /// Tells why a deploy that was merged into the file with the digest `before` must wait.

@@ -52,6 +52,15 @@ impl<'a> DeployRecord<'a> {
         Ok(view.nonce(&self.nonce(APPLIED))?.is_some())
     }
 
+    /// Whether it carries a temporary value, which its delivery would make permanent.
+    pub(crate) fn is_trial<V: StateView>(self, view: &V) -> Result<bool, V::Error> {
+        Ok(view.nonce(&self.nonce(TRIAL))?.is_some())
+    }
+
+    pub(crate) fn trial_row(self) -> Option<Change> {
+        index_row(self.nonce(TRIAL), self.index)
+    }
+
     pub(crate) fn published_rows(self, id: &str, is_applied: bool) -> Vec<Change> {
         let nonces = [
             id_nonce(self.namespace, id),
@@ -133,6 +142,7 @@ impl<'a> DeployRecord<'a> {
 
 const STAGED: &str = "staged";
 const APPLIED: &str = "applied";
+const TRIAL: &str = "trial";
 const UNDONE: &str = "undone";
 
 /// Describes the direct write that created `version`. Only a deploy has more than one key.

@@ -51,7 +51,8 @@ impl Plan {
             return Ok(plan);
         };
         let keys = FileKeys::load(view, namespace, scope.prefix())?;
-        let withheld = withheld_from_config_maps(&lineage(view.namespaces(), namespace));
+        let lineage = lineage(view.namespaces(), namespace);
+        let withheld = withheld_from_config_maps(&lineage);
         let schemas = validator.schema_set_in(view, namespace)?;
         for (name, file) in &request.files {
             let key = keys.find(name)?;
@@ -68,7 +69,11 @@ impl Plan {
                 if base.unfinished.is_none() && base.value.as_ref().map(file_content) == file.content {
                     continue;
                 }
-                plan.obstacle = plan.obstacle.or_else(|| base.find_obstacle(&key, file.before));
+                let (before, text) = (file.before, value.clone());
+                let change = DeployedValue { before, value: text };
+                if request.is_applied || !DeployBase::is_trial(view, &lineage, &key, &change)? {
+                    plan.obstacle = plan.obstacle.or_else(|| base.find_obstacle(&key, before));
+                }
                 if let Some(text) = &value
                     && let Some(typed) = file.content.as_ref().and_then(to_typed_value)
                 {

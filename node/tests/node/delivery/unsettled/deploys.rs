@@ -7,6 +7,7 @@ use std::time::Duration;
 use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::deploy::{DEPLOYS_LABEL, DeployProgress, DeployRequest, DeployVerdict, DeployedFile, FileContent};
 use confman_api::projection::{FailedRollout, Projection, ProjectionFormat, ProjectionQuery};
+use confman_api::rollout::{MoveRollout, RolloutStep};
 use confman_core::digest::Digest;
 use confman_core::ids::{RequestId, Timestamp};
 use confman_launcher::processes::workspace_binary;
@@ -295,6 +296,55 @@ async fn both_verifiers_accept_withdrawn_applied_and_staged_deploys() {
         assert_eq!(publish(&site, request).await, DeployVerdict::Accepted);
     }
 
+    assert_verifiers_accept(&site, &[withdrawn, applied, staged]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn trial_on_a_kill_switch_is_never_delivered_and_the_switch_still_ends() {
+    for ends_first in [false, true] {
+        let site = accepting(json!({}), true).await;
+        let standby = site.standby(REGION, json!({"web¦a": "old\noff"})).await;
+        let activation = site.activate(&standby).await;
+        assert_eq!(finish_rollout(&site).await, Ok(()));
+        let repeat = deploy(&site, 1, &[("a", Some("old\noff"), "old\noff")]);
+        assert!(matches!(publish(&site, &repeat).await, DeployVerdict::Waiting { .. }));
+        let trial = deploy(&site, 2, &[("a", Some("old\noff"), "new\noff")]);
+        assert_eq!(publish(&site, &trial).await, DeployVerdict::Accepted);
+        let refusal = finish_rollout(&site)
+            .await
+            .expect_err("it would make the switch permanent");
+        assert!(refusal.contains("abort it"), "{refusal}");
+        if ends_first {
+            site.undo(&activation).await;
+        }
+        let withdrawn = site.operator.withdraw_deploy(&trial.namespace, &trial.id, "tested");
+        withdrawn.await.expect("it is withdrawn");
+        if !ends_first {
+            assert_eq!(projected(&site).await.data["a"], "old\noff");
+            site.undo(&activation).await;
+        }
+        assert_eq!(projected(&site).await.data["a"], "old");
+        assert_verifiers_accept(&site, &[trial]).await;
+    }
+}
+
+/// Moves the rollout as the operator does, until nothing is left or the nodes refuse.
+async fn finish_rollout(site: &Site) -> Result<(), String> {
+    while !site.unfinished(REGION).await.is_empty() {
+        let view = site.operator_state(REGION).await.view;
+        let command = MoveRollout {
+            namespace: view.namespace,
+            revision: view.revision,
+            step: view.attempt.map_or(RolloutStep::Start, |_| RolloutStep::Advance),
+            batch: None,
+        };
+        let moved = site.operator.move_rollout(&command).await;
+        moved.map_err(|error| error.to_string())?;
+    }
+    Ok(())
+}
+
+async fn assert_verifiers_accept(site: &Site, deploys: &[DeployRequest]) {
     let path = format!("/audit{}", site.paths[REGION]);
     let export = site
         .tree
@@ -303,7 +353,7 @@ async fn both_verifiers_accept_withdrawn_applied_and_staged_deploys() {
         .header("accept", "application/jsonl")
         .await;
     export.assert_status(200);
-    for request in [withdrawn, applied, staged] {
+    for request in deploys {
         assert!(export.text.contains(&format!("unreviewed deploy {}", request.id)));
     }
     assert_verify(&["-"], &export.text, 0, "");

@@ -44,14 +44,17 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishDep
     let lineage = context.existing_lineage(namespace)?;
     check_scope(&lineage, command)?;
     let mut journal = Journal::new(context);
+    let index = context.position.index;
+    let record = DeployRecord { namespace, index };
     if !command.changes.is_empty() {
-        check_bases(context, &lineage, command)?;
+        if check_bases(context, &lineage, command)? {
+            journal.put_all(record.trial_row());
+        }
         let effect = check_rules(context, &lineage, command)?;
         write_versions(context, &mut journal, &lineage, command)?;
         journal.index_for_descendants(effect.as_ref());
     }
-    let index = context.position.index;
-    journal.put_all(DeployRecord { namespace, index }.published_rows(id, command.is_applied));
+    journal.put_all(record.published_rows(id, command.is_applied));
     Ok(journal.finish(Outcome::DeployRecorded))
 }
 
@@ -72,12 +75,14 @@ fn check_scope(lineage: &Lineage, command: &PublishDeploy) -> Result<(), Rejecti
 }
 
 /// Rejects replacing a secret, an unfinished change, or another file than the one that the deploy was merged into.
+/// Returns whether the deploy is a trial.
 fn check_bases<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
     command: &PublishDeploy,
-) -> ApplyResult<(), V> {
+) -> ApplyResult<bool, V> {
     let withheld = withheld_from_config_maps(lineage);
+    let mut is_trial = false;
     for (key, change) in &command.changes {
         let base = DeployBase::load(context.view, &withheld, &command.namespace, key).map_err(ApplyError::Storage)?;
         let is_protected = change.value.as_ref().is_some_and(|value| value.protection().is_some());
@@ -85,6 +90,12 @@ fn check_bases<V: StateView>(
             Err(refuse_secret(key))?;
         }
         if context.is_dry_run {
+            continue;
+        }
+        if !command.is_applied
+            && DeployBase::is_trial(context.view, lineage, key, change).map_err(ApplyError::Storage)?
+        {
+            is_trial = true;
             continue;
         }
         if let Some(obstacle) = base.find_obstacle(key, change.before) {
@@ -95,7 +106,7 @@ fn check_bases<V: StateView>(
             check_overrides_no_activation(context, lineage, key)?;
         }
     }
-    Ok(())
+    Ok(is_trial)
 }
 
 /// Checks freezes last, so that nobody waits for the end of one only to be refused.
