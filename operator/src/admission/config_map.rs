@@ -65,15 +65,22 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
         attempted: &attempted,
         manager: request.field_manager().unwrap_or_default(),
         user: &request.user_info.username,
+        is_dry_run: request.dry_run,
     };
     let planned = plan::plan(attempt, owner);
     let is_deploy = matches!(planned, Planned::RepeatedDeploy(_) | Planned::NewDeploy(_));
-    let Admitted { map, warning } = match planned {
+    let Admitted { mut map, warning } = match planned {
         Planned::Decided(admitted) | Planned::RepeatedDeploy(admitted) => *admitted,
         Planned::NewDeploy(deploy) => Box::pin(admit_deploy(admission, request, &stored, deploy)).await?,
     };
     if is_deploy {
         refusals::forget(&admission.lookup, request).await;
+    }
+    if request.dry_run {
+        // Argo CD drops every field from its diff that its field manager does not own.
+        map.metadata
+            .managed_fields
+            .clone_from(&attempted.metadata.managed_fields);
     }
     let patch = patch_between(&attempted, &map);
     Ok(Mutation { patch, warning })

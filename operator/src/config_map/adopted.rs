@@ -2,7 +2,7 @@
 
 use confman_api::projection::Projection;
 use confman_translate::adoption::{self, REPAIRED_ANNOTATION};
-use confman_translate::config_map::deploys::{Deploys, Event};
+use confman_translate::config_map::deploys::{Deploys, Event, Stored};
 use confman_translate::config_map::is_overwritten;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -53,7 +53,13 @@ pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Pr
         map: desired,
         permanent: permanent_files(files),
     });
-    deploys.write(desired);
+    if deploys.write(desired) == Stored::Nothing && (deploys.has_unrecorded() || deploys.pending().is_some()) {
+        return Err(Reason::TooLarge.with(format!(
+            "ConfigMap {} keeps its content, because its annotations have no room for the deploy that the published values \
+             would replace. End the temporary change of that file, or publish the deployed file",
+            existing.name_any()
+        )));
+    }
     if is_overwritten(existing) && adoption::entries(existing) != adoption::entries(desired) {
         adoption::record_ignored_changes(desired, existing);
         begin_repair(desired, overwritten_at(existing));

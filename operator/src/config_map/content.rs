@@ -47,6 +47,13 @@ pub(crate) fn permanent_files(files: &Projection) -> Content {
     content
 }
 
+/// Returns those of `files` that have temporary values.
+pub(crate) fn temporary_files(files: &Projection) -> Content {
+    let mut content = all_files(files);
+    content.retain(|name, file| files.permanent.get(name).is_some_and(|it| it.as_ref() != Some(file)));
+    content
+}
+
 /// Merges the deploys that `map` has, and the nodes lack, into the published `files`, so that no write reverts them.
 pub(crate) fn with_unrecorded_deploys(files: Projection, map: Option<&ConfigMap>) -> Result<Projection, Cause> {
     let Some(map) = map else { return Ok(files) };

@@ -37,7 +37,7 @@ pub(super) async fn reconcile(owner: &DeployOwner<'_>) -> Result<Option<Duration
         results.push(Box::pin(execute::execute(owner, map, planned)).await);
     }
     for map in &observed.unreadable {
-        results.push(Box::pin(execute::sync_copies(owner, map, false)).await);
+        results.push(Box::pin(execute::sync_copies(owner, map, None)).await);
     }
     for (projection, map) in &observed.unadopted {
         results.push(Box::pin(execute::record_first_content(owner, projection, map)).await);

@@ -80,6 +80,13 @@ async fn paused_or_abandoned_config_map_can_be_edited() {
         .await
         .must_delete("payments")
         .await;
+    // Velero restores the field managers like this, before it restores the `ConfigNamespace`.
+    let owner = json!({"manager": "helm", "operation": "Update", "apiVersion": "v1", "fieldsType": "FieldsV1",
+        "fieldsV1": {"f:metadata": {"f:labels": {"f:chart": {}}}}});
+    let restored = maps
+        .merge("web", &json!({"metadata": {"managedFields": [owner]}}))
+        .await;
+    assert!(adoption::is_adopted(&restored.expect("the write succeeds").metadata));
     // Admission keeps the values if it cannot look the owner up within a second.
     eventually("the edit takes effect", async || {
         let stored = value(maps.merge("web", &edit(None, "v1")).await);

@@ -27,7 +27,7 @@ const DEPLOYS_ANNOTATION: &str = "confman.io/deploys";
 const OF_VERSION_2: &str = "H4sIAAAAAAACA6tWKkstKs7Mz1OyMqoFAPDJHVoNAAAA";
 /// The key that `World::publish` sets.
 const FILE: &str = "api-version";
-/// Longer than the operator waits before it creates a deleted `ConfigMap` again.
+/// Longer than the operator waits before it creates a deleted `ConfigMap` again, if that accepts no deploys.
 const TIME_TO_RECREATE: Duration = Duration::from_secs(5);
 
 fn file(port: u32, pool: u32) -> String {
@@ -175,7 +175,7 @@ async fn deploy_during_a_freeze_is_recorded_when_that_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn deleted_config_map_returns_with_its_labels_only_while_it_is_used() {
+async fn deleted_config_map_is_left_to_its_deployer_and_gets_its_hotfix_back() {
     let world = Box::pin(install(json!({}))).await;
     let (maps, jobs) = (world.api::<ConfigMap>(), world.api::<CronJob>());
     let container = json!({"name": "a", "image": "a", "envFrom": [{"configMapRef": {"name": NAME}}]});
@@ -185,12 +185,6 @@ async fn deleted_config_map_returns_with_its_labels_only_while_it_is_used() {
         .await;
     world.publish("hotfix", &file(80, 2)).await;
     wait_backed_up(&world, &file(80, 2)).await;
-    maps.must_delete(NAME).await;
-    let restored = wait_data(&world, NAME, FILE, &file(80, 2)).await;
-    assert_eq!(restored.labels()["app"], "web");
-    assert!(adoption::is_adopted(&restored.metadata));
-
-    jobs.must_delete("report").await;
     maps.must_delete(NAME).await;
     tokio::time::sleep(TIME_TO_RECREATE).await;
     assert_eq!(maps.find(NAME).await, None);

@@ -47,8 +47,9 @@ const PRUNE_PROTECTION: [(&str, &str); 4] = [
 ];
 
 /// The annotations that a deploy must neither change nor remove.
-const OWN_ANNOTATIONS: [&str; 10] = [
+const OWN_ANNOTATIONS: [&str; 11] = [
     deploys::DEPLOYS_ANNOTATION,
+    deploys::PENDING_ANNOTATION,
     PROJECTION_PATH_ANNOTATION,
     PROJECTION_CLUSTER_ANNOTATION,
     ADOPT_ANNOTATION,
@@ -113,7 +114,7 @@ pub fn restore_annotations(updated: &mut ObjectMeta, stored: &ObjectMeta) {
 /// Removes all marks of a projection, and leaves the content. If Argo CD has applied the `ConfigMap`, its prune protection
 /// stays: unlike Helm and Flux, it would at once delete an object that has left Git in the meantime.
 pub fn release(metadata: &mut ObjectMeta) {
-    deploys::restore_helm_annotation(metadata);
+    deploys::restore_helm_signal(metadata);
     let is_readable = Deploys::decode(metadata).is_ok();
     let mut managers = metadata
         .managed_fields

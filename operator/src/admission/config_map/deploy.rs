@@ -6,12 +6,18 @@
 use confman_api::deploy::{DeployRequest, DeployVerdict};
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption::{self, list_keys};
-use confman_translate::config_map::canary::Surroundings;
-use confman_translate::config_map::deploys::{Conflicts, Deploy, Deploys, Event, Stored, Update};
+use confman_translate::config_map::annotation;
+use confman_translate::config_map::canary::{NoCanary, Surroundings};
+use confman_translate::config_map::deploys::{
+    Conflicts, Content, DEPLOYS_ANNOTATION, Deploy, Deploys, Event, PENDING_ANNOTATION, Stored, Update, helm,
+};
 use confman_translate::config_map::templates::{Progress, Users};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
+
+const OTHER_WRITER: &str = "only a manifest from kubectl apply, Helm, Flux or Argo CD gets one, under that tool's own field \
+    manager and without Confman's annotations";
 
 /// An update as the API server is about to store it.
 #[derive(Clone, Copy)]
@@ -21,12 +27,19 @@ pub(crate) struct Attempt<'a> {
     /// The field manager, such as `helm`.
     pub manager: &'a str,
     pub user: &'a str,
+    pub is_dry_run: bool,
 }
 
 impl Attempt<'_> {
     /// One update may pause a `ConfigMap` and edit it, so its stored marks do not tell.
     pub(super) fn leaves_paused(&self) -> bool {
         adoption::is_paused(&self.attempted.metadata)
+    }
+
+    /// Returns false if the note on the pending edit is removed by itself, rather than with all of Confman's annotations.
+    pub(super) fn keeps_note(&self) -> bool {
+        let [before, after] = [self.stored, self.attempted].map(|map| annotation(&map.metadata, DEPLOYS_ANNOTATION));
+        before != after || annotation(&self.attempted.metadata, PENDING_ANNOTATION).is_some()
     }
 
     pub(super) fn has_other_content(&self) -> bool {
@@ -47,7 +60,7 @@ impl Admitted {
     }
 }
 
-/// An update with another manifest than the newest deploy's.
+/// An update that has an edit, which may be the pending one.
 pub(crate) struct NewDeploy<'a> {
     pub(super) attempt: Attempt<'a>,
     pub(super) owner: &'a ConfigNamespace,
@@ -71,6 +84,8 @@ pub(crate) struct MergedDeploy<'a> {
 enum Arrival {
     /// The content has it already.
     InEffect,
+    /// It is the pending deploy, and stays so.
+    StillPending,
     /// It gets no canary, for this reason.
     AtOnce(String),
     /// The `ConfigMap` keeps its content for now, and is stored like this.
@@ -97,8 +112,12 @@ impl<'a> NewDeploy<'a> {
             deploys.on(Event::Finished(earlier));
         }
         let (deploy, conflicts) = deploys.prepare(&self.update, Some(self.attempt.user.to_owned()), now);
+        let is_repeat = self.update.is_repeat && self.update.is_by_deployer && deploys.pending().is_some();
         let arrival = match &surroundings {
             _ if deploys.is_in_effect(&deploy) => Arrival::InEffect,
+            _ if !self.update.is_by_deployer && !self.is_detached => Arrival::AtOnce(OTHER_WRITER.to_owned()),
+            Ok(found) if is_repeat && is_abandoned(found, &name) => Arrival::AtOnce(NoCanary::OperatorDown.to_string()),
+            _ if is_repeat => Arrival::StillPending,
             Ok(_) => Arrival::AtOnce("Confman's nodes do not answer".to_owned()),
             Err(cause) => Arrival::AtOnce(cause.clone()),
         };
@@ -112,15 +131,20 @@ impl<'a> NewDeploy<'a> {
     }
 }
 
+/// Whether nothing would ever let a pending deploy pass, although its canary has not failed.
+fn is_abandoned(surroundings: &Surroundings, config_map: &str) -> bool {
+    !surroundings.is_operator_running && !Users::of(config_map, &surroundings.users).has_unready_canary()
+}
+
 impl MergedDeploy<'_> {
     /// Returns the deploy as the nodes check it against their rules, unless they have no say.
     pub(crate) fn question_for_nodes(&mut self) -> Option<DeployRequest> {
-        if self.new.is_detached || matches!(self.arrival, Arrival::InEffect) {
+        if self.new.is_detached || matches!(self.arrival, Arrival::InEffect | Arrival::StillPending) {
             return None;
         }
         let path = confman_translate::namespace_path(&self.new.owner.spec).ok()?;
         let name = self.name();
-        Some(self.new.deploys.to_request(&self.deploy, path, name))
+        Some(self.new.deploys.to_request(&self.deploy, Content::new(), path, name))
     }
 
     /// Fails with the cause if a rule forbids the deploy. Otherwise postpones it, if that does no harm.
@@ -131,7 +155,8 @@ impl MergedDeploy<'_> {
             DeployVerdict::Frozen { .. } if self.new.deploys.is_rollback(&self.deploy) => {}
             DeployVerdict::Frozen { cause } | DeployVerdict::Refused { cause } => return Err(cause),
         }
-        if let Some(surroundings) = &self.surroundings {
+        let may_wait = self.new.update.is_by_deployer && !self.new.update.is_repeat;
+        if let Some(surroundings) = self.surroundings.as_ref().filter(|_| may_wait) {
             self.arrival = self
                 .postpone(surroundings)
                 .map_or_else(Arrival::AtOnce, Arrival::Postponed);
@@ -145,12 +170,15 @@ impl MergedDeploy<'_> {
         if self.deploy.removes_key() && !self.new.update.lists_keys {
             return Err("with this deployer, a pending removal of a key looks the same as its rollback".to_owned());
         }
+        if helm::lacks_signal(&self.new.admitted.metadata) {
+            return Err(helm::NO_SIGNAL.to_owned());
+        }
         let checked = surroundings.check(owner, &self.name(), deploys.pending(), &self.deploy.copy_id);
         let templates = checked.map_err(|cause| cause.to_string())?;
         let (mut deploys, mut map) = (deploys.clone(), self.new.admitted.clone());
         deploys.on(Event::Postponed(self.deploy.clone(), templates));
         if deploys.store(&mut map) != Stored::Everything {
-            return Err("the changed files are too large for an annotation".to_owned());
+            return Err("the changed lines are too large for an annotation".to_owned());
         }
         Ok(Box::new(map))
     }
@@ -176,21 +204,28 @@ impl MergedDeploy<'_> {
                 self.notes.push(note);
                 deploys.on(Event::LetThrough(self.deploy));
             }
-            Arrival::Postponed(map) => {
-                if deploys.cannot_be_staged(&self.deploy) {
-                    self.notes.push(format!(
-                        "ConfigMap {name} gets no canary, because a temporary value or a refused deploy is in the \
-                         same file"
-                    ));
-                }
-                return Admitted::new(*map, join(&self.notes));
+            Arrival::StillPending => self.notes.clear(),
+            // `kubectl diff`, Flux and Argo CD compare this with the stored object.
+            Arrival::Postponed(_) if self.new.attempt.is_dry_run => {
+                deploys.fill_with(&self.deploy, &mut self.new.admitted);
+                return Admitted::new(self.new.admitted, join(&self.notes));
             }
+            Arrival::Postponed(map) => return Admitted::new(*map, join(&self.notes)),
         }
-        if self.new.is_detached && self.new.update.is_by_hand() {
-            deploys.on(Event::Edited(self.new.attempt.attempted));
+        let mut admitted = self.new.admitted;
+        if self.new.update.is_by_hand() {
+            if self.new.is_detached {
+                deploys.on(Event::Edited(self.new.attempt.attempted));
+            }
+            deploys.on(Event::ContentChanged);
         }
-        deploys.store(&mut self.new.admitted);
-        Admitted::new(self.new.admitted, join(&self.notes))
+        if deploys.store(&mut admitted) == Stored::Nothing {
+            // It stays marked as overwritten, so that the operator leaves the content alone.
+            deploys.fill(&mut admitted);
+        }
+        let note = annotation(&admitted.metadata, PENDING_ANNOTATION).filter(|_| self.new.update.is_by_hand());
+        self.notes.extend(note.map(str::to_owned));
+        Admitted::new(admitted, join(&self.notes))
     }
 
     fn name(&self) -> String {

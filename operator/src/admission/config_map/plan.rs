@@ -2,7 +2,9 @@
 
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption;
-use confman_translate::config_map::deploys::{DEPLOYS_ANNOTATION, Deploys, Phase, Unreadable, Update};
+use confman_translate::config_map::deploys::{
+    DEPLOYS_ANNOTATION, Deploys, Event, PENDING_ANNOTATION, Phase, Unreadable,
+};
 use confman_translate::config_map::standing::{Standing, is_projected};
 use confman_translate::config_map::{adopter, annotation, copy_content};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -11,6 +13,9 @@ use kube::ResourceExt as _;
 use super::deploy::{Admitted, Attempt, NewDeploy};
 use crate::config_map::release::finish_deploy;
 use crate::names::ClusterNames;
+
+/// The field managers of the commands with which a person edits the stored object.
+const EDITORS: [&str; 2] = ["kubectl-edit", "kubectl-patch"];
 
 /// The `ConfigNamespace` that has adopted the `ConfigMap`.
 #[derive(Clone, Copy)]
@@ -23,7 +28,7 @@ pub(crate) enum Owner<'a> {
 
 pub(crate) enum Planned<'a> {
     Decided(Box<Admitted>),
-    /// The manifest is that of the newest deploy.
+    /// The manifest is that of the newest deploy, which is in effect or undone.
     RepeatedDeploy(Box<Admitted>),
     /// The workloads and the nodes decide how it arrives.
     NewDeploy(Box<NewDeploy<'a>>),
@@ -31,6 +36,11 @@ pub(crate) enum Planned<'a> {
 
 fn decided<'a>(map: ConfigMap, warning: Option<String>) -> Planned<'a> {
     Planned::Decided(Box::new(Admitted::new(map, warning)))
+}
+
+/// Keeps the field managers of the content, from which the operator tells a deploy from an edit by hand.
+fn left_to_operator<'a>(map: ConfigMap) -> Planned<'a> {
+    Planned::Decided(Box::new(Admitted { map, warning: None }))
 }
 
 pub(crate) fn plan<'a>(attempt: Attempt<'a>, owner: Owner<'a>) -> Planned<'a> {
@@ -57,16 +67,11 @@ pub(crate) fn plan<'a>(attempt: Attempt<'a>, owner: Owner<'a>) -> Planned<'a> {
         }
         Some((owner, standing)) => standing.is_held.then_some(owner),
         // The operator merges it, as when admission is down.
-        None if deploys.is_accepted() => {
-            return Planned::Decided(Box::new(Admitted {
-                map: attempted.clone(),
-                warning: None,
-            }));
-        }
+        None if deploys.is_accepted() => return left_to_operator(attempted.clone()),
         None => None,
     };
     let update = deploys.interpret(&stored.metadata, attempted, attempt.manager);
-    let warning = update.map(|update| ignore(&mut admitted, attempt, &update, held_by));
+    let warning = update.map(|_| ignore(&mut admitted, attempt, held_by));
     decided(admitted, warning.filter(|_| attempt.has_other_content()))
 }
 
@@ -102,6 +107,11 @@ fn release(attempt: Attempt<'_>) -> Planned<'_> {
         let update = deploys.interpret(&attempt.stored.metadata, attempt.attempted, attempt.manager);
         update.is_some()
     });
+    let (before, after) = (attempt.stored, attempt.attempted);
+    // Velero restores `managedFields` with a patch, before it restores the `ConfigNamespace`.
+    if !is_deploy && before.labels() == after.labels() && before.annotations() == after.annotations() {
+        return decided(admitted, None);
+    }
     if !is_deploy {
         finish_deploy(&mut admitted, |_| false);
     }
@@ -127,14 +137,19 @@ fn accept<'a>(
     if standing.is_overwritten {
         // The operator has yet to merge an update that admission missed, and merges this one with it.
         copy_content(attempt.attempted, &mut admitted);
-        return decided(admitted, None);
+        return left_to_operator(admitted);
     }
-    let Some(update) = deploys.interpret(&stored.metadata, attempted, attempt.manager) else {
+    let update = deploys.interpret(&stored.metadata, attempted, attempt.manager);
+    let Some(update) = update.filter(|update| !update.is_by_hand() || attempt.has_other_content()) else {
+        if annotation(&stored.metadata, PENDING_ANNOTATION).is_some() && !attempt.keeps_note() {
+            deploys.on(Event::Discarded);
+        }
         deploys.write(&mut admitted);
         return decided(admitted, None);
     };
     admitted.annotations_mut().remove(adoption::IGNORED_ANNOTATION);
-    if update.is_repeat {
+    let is_undone = |phase: &Phase| update.is_by_deployer && matches!(phase, Phase::Undone(_));
+    if update.is_repeat && deploys.pending().is_none_or(|pending| is_undone(&pending.phase)) {
         let warning = describe_repeat(attempt, &deploys);
         deploys.store(&mut admitted);
         return Planned::RepeatedDeploy(Box::new(Admitted::new(admitted, warning)));
@@ -150,9 +165,8 @@ fn accept<'a>(
 }
 
 fn describe_repeat(attempt: Attempt<'_>, deploys: &Deploys) -> Option<String> {
-    if let Some(pending) = deploys.pending() {
-        let status = adoption::deploy_status(&attempt.stored.metadata)?;
-        return matches!(pending.phase, Phase::Undone(_)).then_some(status.message);
+    if deploys.pending().is_some() {
+        return adoption::deploy_status(&attempt.stored.metadata).map(|status| status.message);
     }
     let name = attempt.stored.name_any();
     let warning = format!("ConfigMap {name} keeps the changes that were made through Confman");
@@ -160,16 +174,11 @@ fn describe_repeat(attempt: Attempt<'_>, deploys: &Deploys) -> Option<String> {
 }
 
 /// Keeps the new content for review, unless the `ConfigMap` is paused. Returns the warning.
-fn ignore(
-    admitted: &mut ConfigMap,
-    attempt: Attempt<'_>,
-    update: &Update,
-    held_by: Option<&ConfigNamespace>,
-) -> String {
+fn ignore(admitted: &mut ConfigMap, attempt: Attempt<'_>, held_by: Option<&ConfigNamespace>) -> String {
     let (name, attempted) = (admitted.name_any(), attempt.attempted);
     adoption::record_ignored_changes(admitted, attempted);
     // A deploy of the unchanged manifest must not wipe out what was edited by hand.
-    let is_edit = update.is_by_hand() || !adoption::ignored_changes(&admitted.metadata).is_empty();
+    let is_edit = EDITORS.contains(&attempt.manager) || !adoption::ignored_changes(&admitted.metadata).is_empty();
     if attempt.leaves_paused() && is_edit {
         copy_content(attempt.attempted, admitted);
         format!("ConfigMap {name} is paused, so this takes effect without a review or a canary")

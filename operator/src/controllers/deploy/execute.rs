@@ -5,9 +5,11 @@ use std::time::Duration;
 use confman_api::client::OperatorClient;
 use confman_api::deploy::{DeployRequest, DeployedFile};
 use confman_api::digest::Digest;
+use confman_api::rollout::{MoveRollout, RolloutStep};
 use confman_crds::Projection;
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::deploys::{Deploys, Event, Obstacle, Record};
+use confman_translate::config_map::standing::accepts_deploys;
 use confman_translate::config_map::templates::Users;
 use confman_translate::text::short_digest;
 use jiff::{SignedDuration, Timestamp};
@@ -40,7 +42,8 @@ pub(super) async fn execute(owner: &DeployOwner<'_>, found: &ObservedMap, planne
         let event = EventSpec::warning("CanarySkipped", format!("Deploy {name}"), note);
         owner.context.publish_event(owner.object, event).await;
     }
-    Box::pin(sync_copies(owner, &map, deploys.pending().is_some())).await?;
+    let pending_copy = deploys.pending().map(|pending| pending.copy_name(&name));
+    Box::pin(sync_copies(owner, &map, pending_copy)).await?;
     let writer = config_map::writer_for(owner.object, owner.context);
     if let Err(error) = writer.write_copy(found.backup.plan(owner.object, &map), &map).await {
         let note = format!("ConfigMap {name} has no backup, so a reinstall cannot be merged: {error}");
@@ -81,10 +84,20 @@ async fn ask_nodes(
     deploys: &mut Deploys,
 ) -> Result<(), Error> {
     match request {
-        NodeRequest::Withdraw(id) => {
-            let withdrawn = nodes
-                .withdraw_deploy(owner.path, &id, "a newer deploy or pod template replaces its canary")
-                .await;
+        NodeRequest::EndBake(revision) => {
+            let command = MoveRollout {
+                namespace: owner.path.clone(),
+                revision,
+                step: RolloutStep::Finish { results: Vec::new() },
+                batch: None,
+            };
+            // The next reconcile sees whether the rollout has moved meanwhile.
+            if let Err(error) = nodes.move_rollout(&command).await {
+                tracing::debug!(%error, "cannot end the bake of an earlier deploy");
+            }
+        }
+        NodeRequest::Withdraw(id, cause) => {
+            let withdrawn = nodes.withdraw_deploy(owner.path, &id, cause).await;
             withdrawn.map_err(Error::node("withdraw a deploy"))?;
             deploys.on(Event::Withdrawn);
         }
@@ -92,8 +105,9 @@ async fn ask_nodes(
             let obstacle = publish(nodes, &unrecorded.into_request(owner.path.clone(), name)).await?;
             deploys.on(obstacle.map_or(Event::Recorded, Event::RecordDelayed));
         }
-        NodeRequest::Stage(pending) => {
-            let obstacle = publish(nodes, &deploys.to_request(&pending, owner.path.clone(), name)).await?;
+        NodeRequest::Stage(pending, temporary) => {
+            let request = deploys.to_request(&pending, temporary, owner.path.clone(), name);
+            let obstacle = publish(nodes, &request).await?;
             deploys.on(obstacle.map_or(Event::Published, Event::Delayed));
         }
     }
@@ -116,12 +130,22 @@ fn copy_names(owner: &DeployOwner<'_>, config_map: &str) -> Vec<String> {
     names
 }
 
-/// Updates the copies of `shared`, and deletes those that no pod needs. The newest stays for the next deploy to clean up, since
-/// its pods usually run until then.
-pub(super) async fn sync_copies(owner: &DeployOwner<'_>, shared: &ConfigMap, is_pending: bool) -> Result<(), Error> {
+/// Updates the copies of `shared`, and deletes those that no pod needs. `pending` names the one that shows the pending deploy.
+pub(super) async fn sync_copies(
+    owner: &DeployOwner<'_>,
+    shared: &ConfigMap,
+    pending: Option<String>,
+) -> Result<(), Error> {
     let writer = config_map::writer_for(owner.object, owner.context);
+    let names = copy_names(owner, &shared.name_any());
+    if let Some(name) = pending.as_ref().filter(|name| !names.contains(name))
+        && let Err(error) = writer.write_copy(plan_copy(shared, name, None), shared).await
+    {
+        // Admission creates it for any pod that needs it.
+        tracing::debug!(%error, name, "cannot create the copy of a pending deploy");
+    }
     let mut finished = Vec::new();
-    for name in copy_names(owner, &shared.name_any()) {
+    for name in names {
         let Some(existing) = writer
             .read(&name)
             .await
@@ -134,12 +158,11 @@ pub(super) async fn sync_copies(owner: &DeployOwner<'_>, shared: &ConfigMap, is_
             .write_copy(plan_copy(shared, &name, Some(existing)), shared)
             .await;
         written.map_err(Error::kubernetes("write the copy of a ConfigMap"))?;
-        finished.push((created_at, name));
+        if pending.is_none() && Timestamp::now().duration_since(created_at) > MIN_COPY_AGE {
+            finished.push(name);
+        }
     }
-    finished.sort();
-    finished.pop();
-    finished.retain(|(created_at, _)| !is_pending && Timestamp::now().duration_since(*created_at) > MIN_COPY_AGE);
-    delete_unused(owner, finished.into_iter().map(|(_, name)| name).collect()).await
+    delete_unused(owner, finished).await
 }
 
 async fn delete_unused(owner: &DeployOwner<'_>, names: Vec<String>) -> Result<(), Error> {
@@ -150,13 +173,16 @@ async fn delete_unused(owner: &DeployOwner<'_>, names: Vec<String>) -> Result<()
     Ok(())
 }
 
-/// Creates a deleted `ConfigMap` again, unless its application was uninstalled with it.
+/// Creates a deleted `ConfigMap` again, unless its application was uninstalled with it, or a deployer is to create it.
 pub(super) async fn recreate_if_used(owner: &DeployOwner<'_>, original: &ConfigMap) -> Result<(), Error> {
     let name = original.name_any();
     for delay in [Duration::ZERO, DELETION_GRACE_PERIOD] {
         tokio::time::sleep(delay).await;
         if Users::of(&name, &list_users(owner).await?).is_empty() {
             return delete_unused(owner, copy_names(owner, &name)).await;
+        }
+        if accepts_deploys(&owner.object.spec.projections, &name) {
+            return Ok(());
         }
     }
     let write = ConfigMapWrite::Create(Box::new(original.clone()));

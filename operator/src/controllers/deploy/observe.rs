@@ -2,7 +2,8 @@
 
 use confman_api::client::OperatorClient;
 use confman_api::deploy::DeployProgress;
-use confman_api::rollout::{RolloutChangeState, RolloutState};
+use confman_api::projection::Projection as Files;
+use confman_api::rollout::{RolloutChangeState, RolloutState, RolloutView};
 use confman_crds::Projection;
 use confman_translate::config_map::deploys::{Content, Deploys};
 use confman_translate::config_map::standing::{Adoption, Standing, is_listed_as_adopted};
@@ -61,7 +62,46 @@ pub(crate) struct Store {
     pub permanent: Vec<Content>,
     /// Whether any change of the namespace is queued, running or baking.
     pub is_busy: bool,
-    pub is_blocked: bool,
+    /// Its files that have a temporary value in the last good view.
+    pub temporary: Content,
+    pub rollout: Rollout,
+}
+
+/// What the rollout of the namespace is doing.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Rollout {
+    pub is_running: bool,
+    pub block: Option<String>,
+    /// Its revision, if only deploys are baking, and their pods are healthy or cannot be replaced.
+    pub endable_bake: Option<u64>,
+}
+
+impl Store {
+    /// `views` has the files as all pods get them, and then without the changes that are baking.
+    pub(crate) fn new(progress: DeployProgress, state: Option<&RolloutState>, views: &[Files]) -> Self {
+        let mut changes = state.iter().flat_map(|state| &state.view.changes);
+        Self {
+            progress,
+            permanent: views.iter().map(content::permanent_files).collect(),
+            temporary: views.last().map(content::temporary_files).unwrap_or_default(),
+            is_busy: changes.any(|change| change.state != RolloutChangeState::Failed),
+            rollout: state.map(|state| Rollout::of(&state.view)).unwrap_or_default(),
+        }
+    }
+}
+
+impl Rollout {
+    fn of(view: &RolloutView) -> Self {
+        let mut baking = view.changes.iter().filter(|it| it.state == RolloutChangeState::Baking);
+        let is_unreviewed = baking.all(|change| change.request_id.is_none() && change.namespace == view.namespace);
+        let mut bake = view.attempt.iter().filter(|attempt| attempt.stage.is_none());
+        let can_end = is_unreviewed && bake.any(|bake| bake.ends_at.is_some() || view.blocked.is_some());
+        Self {
+            is_running: view.attempt.is_some(),
+            block: view.blocked.clone(),
+            endable_bake: can_end.then_some(view.revision),
+        }
+    }
 }
 
 pub(super) async fn observe(owner: &DeployOwner<'_>) -> Result<Observed, Error> {
@@ -163,11 +203,5 @@ async fn read_store(
     {
         return Ok(None);
     }
-    let mut changes = rollout.iter().flat_map(|rollout| &rollout.view.changes);
-    Ok(Some(Store {
-        progress,
-        permanent: views.iter().map(content::permanent_files).collect(),
-        is_busy: changes.any(|change| change.state != RolloutChangeState::Failed),
-        is_blocked: rollout.iter().any(|rollout| rollout.view.blocked.is_some()),
-    }))
+    Ok(Some(Store::new(progress, rollout.as_ref(), &views)))
 }

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use confman_api::deploy::DeployProgress;
+use confman_api::digest::Digest;
 use confman_translate::adoption;
-use confman_translate::config_map::deploys::{Deploy, Deploys, Event, Obstacle, Phase, Record};
+use confman_translate::config_map::deploys::{Content, Deploy, Deploys, Event, Obstacle, Phase, Record};
 use confman_translate::config_map::templates::{Progress, Users};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -14,12 +16,11 @@ use crate::config_map::adopted::overwritten_at;
 
 /// How long after a `ConfigMap` the workloads and other `ConfigMap`s of the same deploy usually arrive.
 const GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(10);
-/// How long a new deploy waits for nodes that do not answer.
-const MAX_WAIT_FOR_NODES: SignedDuration = SignedDuration::from_secs(30);
 /// By this time after a rollback, its grace period is over and the rollout has begun its restart.
 const RESTART_DELAY: SignedDuration = SignedDuration::from_secs(17);
 const FAST_POLL_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 const FAST_POLL_INTERVAL: Duration = Duration::from_secs(2);
+const BLOCK_POLL_INTERVAL: Duration = Duration::from_secs(5);
 const SLOW_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
 pub(crate) struct Planned {
@@ -27,16 +28,20 @@ pub(crate) struct Planned {
     /// Since when starting pods may have got other content than they should have.
     pub wrong_since: Option<Timestamp>,
     /// Why a deploy has reached the content without a canary.
-    pub skipped_canary: Option<&'static str>,
+    pub skipped_canary: Option<String>,
     pub request: Option<NodeRequest>,
+    /// Identifies the pod templates of its workloads, and all of their files with the pending deploys.
+    combination: Digest,
 }
 
 pub(crate) enum NodeRequest {
-    /// Take the staged deploy back.
-    Withdraw(String),
+    /// Take the staged deploy with this ID back, for this reason.
+    Withdraw(String, &'static str),
+    /// Accept the deploys that are baking at this revision of the rollout.
+    EndBake(u64),
     Record(Record),
-    /// Publish the pending deploy for its rollout.
-    Stage(Box<Deploy>),
+    /// Publish the pending deploy for its rollout, while these files are temporary.
+    Stage(Box<Deploy>, Content),
 }
 
 impl Planned {
@@ -45,6 +50,7 @@ impl Planned {
         let pending = self.deploys.pending();
         let is_recent = pending.is_some_and(|pending| now.duration_since(pending.at) < FAST_POLL_PERIOD);
         match pending.map(|pending| &pending.phase) {
+            _ if self.deploys.is_blocked() => Some(BLOCK_POLL_INTERVAL),
             Some(Phase::Waiting(None) | Phase::Updating) if is_recent => Some(FAST_POLL_INTERVAL),
             Some(Phase::Waiting(_) | Phase::Updating | Phase::RollingOut) => Some(SLOW_POLL_INTERVAL),
             None if self.deploys.restarting_since().is_some() => Some(SLOW_POLL_INTERVAL),
@@ -52,14 +58,28 @@ impl Planned {
         }
     }
 
-    fn skip_canary(&mut self, deploy: Deploy, cause: &'static str) {
+    fn skip_canary(&mut self, deploy: Deploy, cause: &str) {
         self.deploys.on(Event::LetThrough(deploy));
-        self.skipped_canary = Some(cause);
+        self.skipped_canary = Some(cause.to_owned());
     }
 }
 
 pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
     let mut plans: Vec<_> = observed.maps.iter().map(|map| follow(observed, map)).collect();
+    let wanted: Vec<_> = plans.iter_mut().map(|it| it.deploys.wanted_digest()).collect();
+    for (found, planned) in observed.maps.iter().zip(&mut plans) {
+        let name = found.map.name_any();
+        let users = Users::of(&name, &observed.users);
+        let files = observed.maps.iter().zip(&wanted);
+        let files = files.filter(|(other, _)| share_workload(observed, found, other));
+        let files: Vec<_> = files.map(|(_, digest)| digest).collect();
+        planned.combination = Digest::of_canonical(&(users.template_digests(), files));
+        planned
+            .deploys
+            .on(Event::CombinationSeen(planned.combination, observed.now));
+        follow_workloads(planned, &users, observed.now);
+        follow_block(planned, found.store.as_ref(), &users, observed.now);
+    }
     let all: Vec<_> = plans.iter().map(|planned| planned.deploys.clone()).collect();
     for (found, planned) in observed.maps.iter().zip(&mut plans) {
         let is_sibling = |other: &ObservedMap| {
@@ -70,6 +90,10 @@ pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
         follow_siblings(planned, &siblings);
         if let Some(store) = &found.store {
             planned.request = next_request(&mut planned.deploys, store, &siblings, observed.now);
+            // A deploy that is staged now tests this combination.
+            planned
+                .deploys
+                .on(Event::CombinationSeen(planned.combination, observed.now));
         }
     }
     plans
@@ -83,52 +107,54 @@ fn share_workload(observed: &Observed, one: &ObservedMap, other: &ObservedMap) -
         .any(|user| names.iter().all(|name| user.config_maps.contains(name)))
 }
 
-/// Brings the deploys of one `ConfigMap` up to date with its content, its rollout and its workloads.
+/// Brings the deploys of one `ConfigMap` up to date with its content and its rollout.
 fn follow(observed: &Observed, found: &ObservedMap) -> Planned {
-    let name = found.map.name_any();
+    let (name, now) = (found.map.name_any(), observed.now);
     let users = Users::of(&name, &observed.users);
     let mut planned = Planned {
         deploys: found.deploys.clone(),
         wrong_since: None,
         skipped_canary: None,
         request: None,
+        combination: Digest::ZERO,
     };
     let standing = &found.standing;
     planned.deploys.on(Event::AcceptanceSet(standing.accepts_deploys));
-    if standing.accepts_deploys && (standing.is_overwritten || found.deploys.has_missed_deploy(&found.map.metadata)) {
-        merge_missed_update(&mut planned, found, &users, observed.now);
+    let deployer = found.deploys.find_missed_deployer(&found.map.metadata);
+    if standing.accepts_deploys && (standing.is_overwritten || deployer.is_some()) {
+        let writer = deployer.unwrap_or_else(|| last_writer(&found.map));
+        merge_missed_update(&mut planned, found, writer, &users, now);
     }
     planned.deploys.on(Event::ContentChanged);
     if let Some(store) = &found.store {
-        planned.deploys.on(Event::RolloutReported(&store.progress));
         let is_updating = users.workloads.iter().any(|workload| workload.replicas().is_updating());
         let since = planned.deploys.restarting_since();
-        if !is_updating && since.is_some_and(|since| observed.now.duration_since(since) > RESTART_DELAY) {
+        let is_over = !is_updating || store.rollout.block.is_some();
+        if is_over && since.is_some_and(|since| now.duration_since(since) > RESTART_DELAY) {
             planned.deploys.on(Event::PodsRestarted);
         }
-    }
-    follow_workloads(&mut planned, &users, observed.now);
-    if let Some(due) = find_due(&planned.deploys, observed.now).cloned() {
-        if planned.deploys.is_safe_rollback(&due) {
-            planned.deploys.on(Event::LetThrough(due));
-        } else if let Some(cause) =
-            find_reason_to_skip_canary(&planned.deploys, &due, found.store.as_ref(), observed.now)
-        {
-            planned.skip_canary(due, cause);
+        planned.deploys.on(Event::RolloutReported(&store.progress));
+        if let Some(for_all) = store.permanent.first() {
+            let temporary = &store.temporary;
+            planned.deploys.on(Event::ViewsSeen {
+                for_all,
+                temporary,
+                now,
+            });
         }
     }
     planned
 }
 
 /// Takes content that admission has not seen for a deploy, and brings back the hotfixes and kill switches that it overwrote.
-fn merge_missed_update(planned: &mut Planned, found: &ObservedMap, users: &Users<'_>, now: Timestamp) {
+fn merge_missed_update(planned: &mut Planned, found: &ObservedMap, writer: &str, users: &Users<'_>, now: Timestamp) {
     let (map, deploys) = (&found.map, &mut planned.deploys);
     let backup = found.backup.original(&map.name_any());
     deploys.on(Event::Overwritten {
         backup: backup.as_ref(),
         published: found.store.as_ref().and_then(|store| store.permanent.first()),
     });
-    let update = deploys.read_update(map, last_writer(map));
+    let update = deploys.read_update(map, writer);
     let needs_content = deploys
         .pending()
         .is_some_and(|pending| users.progress(pending) != Progress::NoNewTemplate);
@@ -165,13 +191,44 @@ fn follow_workloads(planned: &mut Planned, users: &Users<'_>, now: Timestamp) {
             return planned.skip_canary(pending, "admission has missed a pod of its new template");
         }
         Progress::Updating => Event::NewTemplate,
-        Progress::NoNewTemplate if pending.phase != Phase::Updating => {
-            Event::OldPodsSeen(users.with_revisions(pending.templates, &pending.copy_id))
-        }
-        Progress::NoNewTemplate if is_in_grace_period(&pending, now) => Event::NewTemplateWasEarlier,
-        Progress::NoNewTemplate => Event::TemplateRolledBack,
+        Progress::NoNewTemplate if pending.phase == Phase::Updating => Event::TemplateRolledBack(now),
+        Progress::NoNewTemplate => Event::OldPodsSeen(users.old_templates(&pending)),
     };
     planned.deploys.on(event);
+    let due = find_due(&planned.deploys, now);
+    if let Some(rollback) = due.filter(|due| planned.deploys.is_safe_rollback(due)).cloned() {
+        planned.deploys.on(Event::LetThrough(rollback));
+    }
+}
+
+/// Lets an edit pass once its rollout has been blocked for too long.
+fn follow_block(planned: &mut Planned, store: Option<&Store>, users: &Users<'_>, now: Timestamp) {
+    let pending = find_awaiting_rollout(&planned.deploys, now).cloned();
+    let needs_rollout = pending.is_some() || planned.deploys.is_baking();
+    let cause = find_block(store, pending.as_ref()).filter(|_| needs_rollout && !users.has_unready_canary());
+    planned.deploys.on(Event::BlockSeen(cause, now));
+    let Some(cause) = planned.deploys.find_lasting_block(now) else {
+        return;
+    };
+    match pending {
+        Some(pending) => planned.skip_canary(pending, &format!("it was blocked for two minutes: {cause}")),
+        None => planned.deploys.on(Event::BakeSkipped),
+    }
+}
+
+/// Returns why no stage or bake is making progress. A slow canary and a stage that waits for a reviewer are progress.
+fn find_block(store: Option<&Store>, pending: Option<&Deploy>) -> Option<String> {
+    let Some(Store { rollout, .. }) = store else {
+        return Some("the nodes do not answer".to_owned());
+    };
+    if rollout.is_running || rollout.block.is_some() {
+        return rollout.block.clone();
+    }
+    match pending.map(|pending| &pending.phase) {
+        Some(Phase::Waiting(Some(Obstacle::Temporary(cause)))) => Some(cause.clone()),
+        Some(Phase::Waiting(None)) => None,
+        Some(_) | None => Some("its rollout has not started".to_owned()),
+    }
 }
 
 fn is_in_grace_period(deploy: &Deploy, now: Timestamp) -> bool {
@@ -189,20 +246,12 @@ fn find_due(deploys: &Deploys, now: Timestamp) -> Option<&Deploy> {
     find_waiting(deploys).filter(|pending| !is_in_grace_period(pending, now))
 }
 
-fn find_reason_to_skip_canary(
-    deploys: &Deploys,
-    due: &Deploy,
-    store: Option<&Store>,
-    now: Timestamp,
-) -> Option<&'static str> {
-    let is_untried = due.phase == Phase::Waiting(None);
-    match store {
-        _ if deploys.cannot_be_staged(due) => Some("a temporary value or a refused deploy is in the same file"),
-        _ if deploys.is_rollback(due) && !is_untried => Some("a rollback does not wait"),
-        None if is_untried && now.duration_since(due.at) > MAX_WAIT_FOR_NODES => Some("the nodes do not answer"),
-        Some(store) if store.is_blocked && deploys.is_baking() => Some("the bake of the deploy before it is blocked"),
-        Some(_) | None => None,
-    }
+/// Returns the pending deploy if nothing but a rollout stands between it and the pods.
+fn find_awaiting_rollout(deploys: &Deploys, now: Timestamp) -> Option<&Deploy> {
+    deploys.pending().filter(|pending| match pending.phase {
+        Phase::Waiting(Some(Obstacle::Refusal(_))) | Phase::Updating | Phase::Undone(_) => false,
+        Phase::Waiting(_) | Phase::RollingOut => !is_in_grace_period(pending, now),
+    })
 }
 
 /// The `ConfigMap`s of one deploy may depend on each other, so none stays behind.
@@ -216,11 +265,21 @@ fn follow_siblings(planned: &mut Planned, siblings: &[&Deploys]) {
 }
 
 fn next_request(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now: Timestamp) -> Option<NodeRequest> {
+    let has_newer = find_awaiting_rollout(deploys, now).is_some();
+    if let Some(revision) = store.rollout.endable_bake.filter(|_| has_newer) {
+        return Some(NodeRequest::EndBake(revision));
+    }
+    // A bake that has yet to prove healthy is taken back, so that an undo of the newer deploy has good content to return to.
+    let ends_bake = has_newer && store.progress == DeployProgress::RollingOut;
     if let Some(id) = deploys.staged_id()
-        && !deploys.is_baking()
+        && (ends_bake || !deploys.is_baking())
         && !deploys.is_pending_staged()
     {
-        return Some(NodeRequest::Withdraw(id.to_owned()));
+        let cause = match deploys.pending() {
+            Some(_) => "a newer deploy or pod template replaces its canary",
+            None => "it is in effect without this rollout, or its writer has taken it back",
+        };
+        return Some(NodeRequest::Withdraw(id.to_owned(), cause));
     }
     let record = store
         .permanent
@@ -247,11 +306,11 @@ fn plan_staging(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now
     }
     // Siblings are published in one pass, so that they share their canary.
     let awaits_siblings = !waiting.is_empty() && store.is_busy;
-    if awaits_siblings || deploys.is_baking() || deploys.overlaps_unrecorded(&due) {
+    if awaits_siblings || deploys.is_baking() || deploys.awaits_record(&due, &store.temporary) {
         let obstacle = Obstacle::Temporary("an earlier change must finish first".to_owned());
         deploys.on(Event::Delayed(obstacle));
         return None;
     }
-    deploys.on(Event::Staged);
-    Some(NodeRequest::Stage(Box::new(due)))
+    deploys.on(Event::Staged(&store.temporary));
+    Some(NodeRequest::Stage(Box::new(due), store.temporary.clone()))
 }

@@ -12,7 +12,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
-use super::observe::{Observed, ObservedMap, Store};
+use super::observe::{Observed, ObservedMap, Rollout, Store};
 use super::plan::{NodeRequest, Planned, plan};
 use crate::config_map::backup::Backup;
 use crate::config_map::plan::plan_copy;
@@ -58,6 +58,7 @@ struct World {
     progress: Option<DeployProgress>,
     /// The text that the nodes have for all pods.
     published: &'static str,
+    rollout: Rollout,
     plans: Vec<Planned>,
 }
 
@@ -80,6 +81,7 @@ impl World {
             now: Timestamp::UNIX_EPOCH,
             progress: Some(DeployProgress::Unknown),
             published: "old",
+            rollout: Rollout::default(),
             plans: Vec::new(),
         };
         world.deploy(0, "new");
@@ -168,7 +170,11 @@ impl World {
             standing: Standing::of(&serde_json::from_value(owner).expect("a namespace"), map),
             store: self.progress.clone().map(|progress| Store {
                 is_busy: progress == DeployProgress::RollingOut,
-                is_blocked: false,
+                temporary: Content::new(),
+                rollout: Rollout {
+                    is_running: progress == DeployProgress::RollingOut,
+                    ..self.rollout.clone()
+                },
                 permanent: vec![content(self.published)],
                 progress,
             }),
@@ -188,9 +194,10 @@ impl World {
         for (map, planned) in self.maps.iter_mut().zip(&mut self.plans) {
             match planned.request {
                 None => {}
-                Some(NodeRequest::Stage(_)) => requests.push("stage"),
+                Some(NodeRequest::Stage(..)) => requests.push("stage"),
+                Some(NodeRequest::EndBake(_)) => requests.push("end-bake"),
                 Some(NodeRequest::Record(_)) => requests.push("record"),
-                Some(NodeRequest::Withdraw(_)) => {
+                Some(NodeRequest::Withdraw(..)) => {
                     planned.deploys.on(Event::Withdrawn);
                     requests.push("withdraw");
                 }
@@ -285,12 +292,13 @@ fn restart_by_the_pipeline_gets_an_edit_that_has_not_failed() {
 }
 
 #[test]
-fn return_to_the_earlier_template_undoes_the_deploy() {
+fn edit_gets_a_canary_after_the_return_to_the_earlier_template() {
     let mut world = World::new(&["shop"]);
     world.set_image("app:2");
     assert_eq!(world.reconcile_after(60), "");
     world.set_image("app:1");
-    world.assert_step("", "old", Some(Undone));
+    world.assert_step("", "old", Some(Pending));
+    assert_eq!(world.reconcile_after(10), "stage");
 }
 
 #[test]
@@ -330,7 +338,8 @@ fn pod_that_admission_has_missed_lets_the_deploy_through() {
 fn deploy_goes_through_without_the_nodes_and_is_recorded_later() {
     let mut world = World::new(&["shop"]);
     world.progress = None;
-    world.reconcile_after(29);
+    world.reconcile_after(10);
+    world.reconcile_after(118);
     world.assert_step("", "old", Some(Pending));
     world.assert_step("", "new", Some(Unrecorded));
     assert!(world.plans[0].skipped_canary.is_some());
@@ -339,9 +348,40 @@ fn deploy_goes_through_without_the_nodes_and_is_recorded_later() {
 }
 
 #[test]
-fn outage_of_the_nodes_does_not_spread_a_canary() {
+fn blocked_canary_passes_after_two_minutes_but_a_slow_or_failing_one_does_not() {
     let mut world = World::in_canary();
-    world.progress = None;
-    world.reconcile_after(3600);
+    for _ in 0..2 {
+        world.reconcile_after(3600);
+    }
     world.assert_step("", "old", Some(RollingOut));
+    let mut canary = pod("first", &["shop-canary-0123456789ab"]);
+    canary.object.data["spec"] = json!({"nodeName": "node"});
+    world.users.push(canary);
+    world.progress = None;
+    for _ in 0..2 {
+        world.reconcile_after(3600);
+    }
+    world.assert_step("", "old", Some(RollingOut));
+
+    world.users.pop();
+    world.progress = Some(DeployProgress::RollingOut);
+    world.rollout.block = Some("a budget refuses the eviction".to_owned());
+    world.reconcile_after(1);
+    world.reconcile_after(118);
+    world.assert_step("", "old", Some(RollingOut));
+    let status = adoption::deploy_status(&world.maps[0].metadata).expect("a status");
+    assert!(status.message.contains("a budget refuses"), "{}", status.message);
+    world.assert_step("withdraw", "new", Some(Unrecorded));
+    assert!(world.plans[0].skipped_canary.is_some());
+}
+
+#[test]
+fn newer_deploy_ends_a_healthy_bake_and_takes_back_any_other() {
+    for (endable_bake, request) in [(Some(7), "end-bake"), (None, "withdraw")] {
+        let mut world = World::in_bake();
+        world.rollout.endable_bake = endable_bake;
+        world.assert_step("", "new", Some(RollingOut));
+        world.deploy(0, "fixed");
+        assert_eq!(world.reconcile_after(10), request);
+    }
 }

@@ -10,6 +10,7 @@ pub(crate) mod edits;
 mod encoding;
 mod events;
 mod files;
+pub mod helm;
 mod manifest;
 pub(crate) mod report;
 #[cfg(test)]
@@ -20,21 +21,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_api::deploy::{DeployRequest, DeployVerdict, DeployedFile};
 use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::encoding::restore_helm_annotation;
+pub(crate) use self::encoding::restore_helm_signal;
 pub use self::encoding::{DEPLOYS_ANNOTATION, Stored, Unreadable};
 pub use self::events::Event;
 pub use self::files::Content;
-use self::files::{Edit, Files, KnownFiles, Winner, edit_between, join};
-pub use self::manifest::Update;
+use self::files::{Edit, Files, KnownFiles, Patch, Winner, edit_between, join};
+pub use self::manifest::{Update, is_deployer};
+pub use self::report::PENDING_ANNOTATION;
 use super::copies::CopyKind;
 use crate::text::short_digest;
 
 /// Beyond this, two unrecorded deploys become one.
 const MAX_UNRECORDED: usize = 8;
+/// An edit whose rollout has been blocked for this long passes without it.
+const MAX_BLOCK: SignedDuration = SignedDuration::from_mins(2);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -56,13 +60,17 @@ pub struct Deploys {
     obstacle: Option<Obstacle>,
     /// The last deploy that reached the content as in plain Kubernetes, and so must restart nothing.
     applied: Option<Applied>,
-    /// The time of a rollback, until the operator has restarted the pods for it.
+    /// The time of a deploy that no rollout delivers, until the operator has restarted the pods for it.
     restarting_since: Option<Timestamp>,
-    /// The value of an annotation of Helm, while the `ConfigMap` goes without it.
-    helm_namespace: Option<String>,
+    /// Why the rollout of the pending or baking deploy does not go on.
+    block: Option<Block>,
+    #[serde(flatten)]
+    helm: helm::Signal,
     /// Identifies the last manifest of a client-side apply that was seen while a deploy is pending.
     last_applied: Option<Digest>,
     known: KnownFiles,
+    /// Further known files, until their bases are read.
+    patches: Vec<Patch>,
     #[serde(skip)]
     content: Files,
 }
@@ -81,8 +89,25 @@ pub struct Deploy {
     /// The pod templates from before it.
     pub templates: Templates,
     pub phase: Phase,
-    /// Whether it has been undone once.
+    /// Whether it has been undone, with the combination that it has `tried`.
     pub has_failed: bool,
+    /// Identifies the pod templates and all files of its workloads, as its canary has tested them.
+    pub tried: Option<Digest>,
+    /// If its writer has started from the content, what it does to that. Such a deploy is never pending.
+    #[serde(skip)]
+    hand_edit: Option<Edit>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Block {
+    since: Timestamp,
+    cause: String,
+}
+
+impl Block {
+    fn end(&self) -> Timestamp {
+        self.since.saturating_add(MAX_BLOCK).unwrap_or(self.since)
+    }
 }
 
 /// By the kind and name of their workload.
@@ -134,6 +159,10 @@ struct Staged {
     deploy: Deploy,
     /// Set during its bake, in which the content has it.
     manifest_before: Option<Files>,
+    /// The files that it has staged with temporary values in them. The nodes cannot keep those, so such a trial is withdrawn
+    /// after its stages.
+    #[serde(default)]
+    trial: Files,
 }
 
 impl Staged {
@@ -141,6 +170,7 @@ impl Staged {
         Self {
             deploy,
             manifest_before: None,
+            trial: Files::new(),
         }
     }
 
@@ -215,6 +245,10 @@ impl Record {
     }
 }
 
+fn new_id(source: &impl Serialize, at: Timestamp) -> String {
+    short_digest(&Digest::of_canonical(&(source, at.to_string())).to_string())
+}
+
 impl Deploy {
     /// Names the copy of `config_map` that the pods of new templates get.
     pub fn copy_name(&self, config_map: &str) -> String {
@@ -258,6 +292,29 @@ impl Deploys {
         pending.any(|pending| Some(pending.id.as_str()) == self.staged_id())
     }
 
+    /// Whether the pending deploy is staged together with temporary values.
+    pub fn is_on_trial(&self) -> bool {
+        self.is_pending_staged() && self.staged.iter().any(|staged| !staged.trial.is_empty())
+    }
+
+    /// Returns the cause of a block that has lasted for too long.
+    pub fn find_lasting_block(&self, now: Timestamp) -> Option<String> {
+        let block = self.block.as_ref().filter(|block| now >= block.end())?;
+        Some(block.cause.clone())
+    }
+
+    pub const fn is_blocked(&self) -> bool {
+        self.block.is_some()
+    }
+
+    /// Identifies the permanent values as they would be with the pending deploy.
+    pub fn wanted_digest(&mut self) -> Digest {
+        Digest::of_canonical(&match self.pending.clone() {
+            Some(pending) => self.outcome(&pending).permanent,
+            None => self.permanent(),
+        })
+    }
+
     pub const fn is_record_delayed(&self) -> bool {
         self.obstacle.is_some()
     }
@@ -282,48 +339,55 @@ impl Deploys {
         self.manifest.clone().unwrap_or_else(|| self.permanent())
     }
 
-    /// Turns `update` into a deploy, which would replace the pending one.
+    /// Turns `update` into a deploy. A manifest would replace the pending one.
     pub fn prepare(&mut self, update: &Update, user: Option<String>, at: Timestamp) -> (Deploy, Conflicts) {
         let (base, permanent) = (self.base(), self.permanent());
-        let (merged, manifest) = match &update.hand_edit {
-            Some(edit) => self.add_hand_edit(edit),
-            None => (
-                self.known
-                    .merge(&edit_between(&base, &update.manifest), &permanent, Winner::Edit),
-                update.manifest.clone(),
-            ),
+        let (edit, manifest) = match &update.hand_edit {
+            Some(edit) => (edit.clone(), self.known.merge(edit, &base, Winner::Edit).files),
+            None => (edit_between(&base, &update.manifest), update.manifest.clone()),
         };
-        let id = short_digest(&Digest::of_canonical(&(&update.config_map, &manifest, at.to_string())).to_string());
+        let merged = self.known.merge(&edit, &permanent, Winner::Edit);
+        let id = new_id(&(&update.config_map, &manifest), at);
         let deploy = Deploy {
             copy_id: self.pending.as_ref().map_or(&id, |pending| &pending.copy_id).clone(),
             edit: edit_between(&permanent, &merged.files),
             templates: BTreeMap::new(),
             phase: Phase::Waiting(None),
             has_failed: false,
+            tried: None,
+            hand_edit: update.hand_edit.clone(),
             id,
             user,
             at,
             manifest,
         };
-        let conflicts = Conflicts {
-            replaced: merged.conflicts,
-            kept: self.outcome(&deploy).content.conflicts,
+        let content = self.outcome(&deploy).content;
+        let conflicts = if update.is_by_hand() {
+            let hotfixes = edit_between(&base, &permanent);
+            let with_hotfixes = self.known.merge(&hotfixes, &merged.files, Winner::Edit).files;
+            let is_overridden =
+                |(key, change): &(String, files::Change)| content.files.get(key) != change.after.as_ref();
+            Conflicts {
+                replaced: edit_between(&merged.files, &with_hotfixes).into_keys().collect(),
+                kept: edit.into_iter().filter(is_overridden).map(|(key, _)| key).collect(),
+            }
+        } else {
+            Conflicts {
+                replaced: merged.conflicts,
+                kept: content.conflicts,
+            }
         };
         (deploy, conflicts)
     }
 
-    /// Returns the permanent values and the manifest with `edit`, which adds to a deploy that is on its way.
-    fn add_hand_edit(&mut self, edit: &Edit) -> (files::Merged, Files) {
-        let (permanent, manifest) = match self.pending.clone() {
-            Some(pending) if !matches!(pending.phase, Phase::Undone(_)) => {
-                (self.outcome(&pending).permanent, pending.manifest)
-            }
-            Some(_) | None => (self.permanent(), self.base()),
-        };
-        (
-            self.known.merge(edit, &permanent, Winner::Edit),
-            self.known.merge(edit, &manifest, Winner::Edit).files,
-        )
+    /// Returns `pending` on top of a later `hand_edit`, which wins over it and leads to the values `permanent`.
+    fn rebase(&mut self, pending: Deploy, hand_edit: &Edit, permanent: &Files) -> Deploy {
+        let wanted = self.outcome(&pending).permanent;
+        Deploy {
+            edit: edit_between(permanent, &self.known.merge(hand_edit, &wanted, Winner::Edit).files),
+            manifest: self.known.merge(hand_edit, &pending.manifest, Winner::Edit).files,
+            ..pending
+        }
     }
 
     fn outcome(&mut self, deploy: &Deploy) -> Outcome {
@@ -358,9 +422,27 @@ impl Deploys {
         files::set_content(map, self.known.content(&self.content));
     }
 
-    /// Builds the request that publishes `deploy`, ahead of its canary.
-    pub fn to_request(&mut self, deploy: &Deploy, namespace: NamespacePath, config_map: String) -> DeployRequest {
-        let edit = self.outcome(deploy).edit;
+    /// Returns what `deploy` does to the published files. It keeps the values of those that are `temporary` there.
+    fn edit_to_stage(&mut self, deploy: &Deploy, temporary: &Files) -> Edit {
+        let Outcome { mut edit, content, .. } = self.outcome(deploy);
+        for (key, change) in edit.iter_mut().filter(|(key, _)| temporary.contains_key(*key)) {
+            change.before = temporary.get(key).cloned();
+            change.after = content.files.get(key).cloned();
+        }
+        edit.retain(|_, change| change.before != change.after);
+        edit
+    }
+
+    /// Builds the request that publishes `deploy`, ahead of its canary. `temporary` has the published files that are.
+    pub fn to_request(
+        &mut self,
+        deploy: &Deploy,
+        temporary: Content,
+        namespace: NamespacePath,
+        config_map: String,
+    ) -> DeployRequest {
+        let temporary = self.known.add(temporary);
+        let edit = self.edit_to_stage(deploy, &temporary);
         DeployRequest {
             namespace,
             config_map,
@@ -383,17 +465,10 @@ impl Deploys {
         deployed
     }
 
-    /// Whether a file of `deploy` differs from its published permanent value for an unknown time, so that no stage could
-    /// test it.
-    pub fn cannot_be_staged(&self, deploy: &Deploy) -> bool {
-        let is_refused = matches!(self.obstacle, Some(Obstacle::Refusal(_)));
-        (is_refused && self.overlaps_unrecorded(deploy))
-            || self.temporary.keys().any(|key| deploy.edit.contains_key(key))
-    }
-
-    pub fn overlaps_unrecorded(&self, deploy: &Deploy) -> bool {
+    /// Whether an earlier deploy must be recorded before `deploy` can be staged. That cannot happen in the `temporary` files.
+    pub fn awaits_record(&self, deploy: &Deploy, temporary: &Content) -> bool {
         let mut keys = self.unrecorded.iter().flat_map(|found| found.edit.keys());
-        keys.any(|key| deploy.edit.contains_key(key))
+        keys.any(|key| deploy.edit.contains_key(key) && !temporary.contains_key(key))
     }
 
     pub fn is_rollback(&self, deploy: &Deploy) -> bool {
@@ -418,11 +493,16 @@ impl Deploys {
 
     /// Makes `deploy` the last one, and merges into the content whatever that still lacks of it.
     fn apply(&mut self, deploy: Deploy, pods: Pods) {
-        let outcome = self.outcome(&deploy);
+        let mut outcome = self.outcome(&deploy);
         let base = self.base();
         let staged = self.staged.as_mut().filter(|staged| staged.deploy.id == deploy.id);
+        // The nodes will lose a trial, even if the content has it from them.
+        let is_trial = staged.iter().any(|staged| !staged.trial.is_empty());
+        if is_trial && outcome.edit.is_empty() {
+            outcome.edit.clone_from(&deploy.edit);
+        }
         let baking = staged.filter(|_| outcome.edit.is_empty());
-        let restarted_templates = baking.is_some().then(|| deploy.workloads_digest());
+        let restarted_templates = (baking.is_some() || is_trial).then(|| deploy.workloads_digest());
         if let Some(baking) = baking {
             baking.manifest_before = Some(base.clone());
         }
@@ -435,7 +515,9 @@ impl Deploys {
                 restarted_templates,
             });
         }
-        self.pending = None;
+        let beside = self.pending.take().zip(deploy.hand_edit);
+        self.pending = beside.map(|(pending, edit)| self.rebase(pending, &edit, &outcome.permanent));
+        self.block = None;
         self.ignored.clear();
         self.manifest = Some(deploy.manifest);
         if outcome.edit.is_empty() {
@@ -450,19 +532,21 @@ impl Deploys {
                 at: deploy.at,
             });
         }
-        // This deploy builds on the one that is baking, which must therefore no longer be undone.
-        if let Some(Staged {
-            deploy: Deploy { id, user, edit, .. },
-            ..
-        }) = self.staged.take_if(|staged| staged.is_baking())
-        {
-            self.add_unrecorded(Unrecorded { id, user, edit });
-        }
+        // This deploy builds on the one that is baking.
+        self.keep_baking_deploy();
         self.add_unrecorded(Unrecorded {
             id: deploy.id,
             user: deploy.user,
             edit: outcome.edit,
         });
+    }
+
+    /// Keeps the deploy that is baking from being undone.
+    fn keep_baking_deploy(&mut self) {
+        if let Some(staged) = self.staged.take_if(|staged| staged.is_baking()) {
+            let Deploy { id, user, edit, .. } = staged.deploy;
+            self.add_unrecorded(Unrecorded { id, user, edit });
+        }
     }
 
     fn add_unrecorded(&mut self, newest: Unrecorded) {
@@ -474,7 +558,11 @@ impl Deploys {
         // Joining two deploys with a hotfix between them would let that hotfix win over the second.
         let is_seamless =
             |pair: &[Unrecorded]| matches!(pair, [first, second] if files::follows(&first.edit, &second.edit));
-        let position = self.unrecorded.windows(2).position(is_seamless).unwrap_or(0);
+        self.join_unrecorded(self.unrecorded.windows(2).position(is_seamless).unwrap_or(0));
+    }
+
+    /// Makes one deploy of that at `position` and the next.
+    fn join_unrecorded(&mut self, position: usize) {
         let earlier = self.unrecorded.remove(position);
         if let Some(next) = self.unrecorded.get_mut(position) {
             next.edit = join(&earlier.edit, &next.edit);
@@ -491,7 +579,11 @@ impl Deploys {
 
     fn merge_unrecorded(&mut self, mut files: Files) -> Files {
         for deploy in &self.unrecorded {
-            files = self.known.merge(&deploy.edit, &files, Winner::Target).files;
+            // Without the file from before a deploy there is no merge, and the deploy must not be lost.
+            let is_known = |change: &files::Change| change.before.iter().all(|id| self.known.get(Some(id)).is_some());
+            let (mergeable, whole): (Edit, Edit) = deploy.edit.clone().into_iter().partition(|(_, it)| is_known(it));
+            files = self.known.merge(&mergeable, &files, Winner::Target).files;
+            files = self.known.merge(&whole, &files, Winner::Edit).files;
         }
         files
     }

@@ -32,14 +32,21 @@ pub fn reaches_pod(deploy: &Deploy, pod: &ObjectMeta, owner: Option<&DynamicObje
 /// Whether a pod of `origin` is of a template that `owner` has got since `deploy`.
 fn has_new_template(deploy: &Deploy, origin: Origin<'_>, owner: &DynamicObject) -> bool {
     let key = origin.to_string();
-    let mut old_revisions = deploy.templates.get(&key).into_iter().flat_map(|old| &old.revisions);
+    // The pods of a workload that was created anew have the hash of the old ones.
+    let is_same_workload = |old: &&Template| old.digest.starts_with(&uid_prefix(owner));
+    let old = deploy.templates.get(&key).filter(is_same_workload);
+    let mut old_revisions = old.into_iter().flat_map(|old| &old.revisions);
     has_changed(deploy, &key, owner) && !old_revisions.any(|old| Some(old) == origin.revision)
 }
 
+fn uid_prefix(owner: &DynamicObject) -> String {
+    format!("{:.8}-", owner.uid().unwrap_or_default())
+}
+
 fn identify(owner: &DynamicObject) -> Template {
-    let (uid, template) = (owner.uid().unwrap_or_default(), template_of(owner));
+    let template = template_of(owner);
     Template {
-        digest: format!("{uid:.8}-{}", template_digest::without_restarts(&template)),
+        digest: uid_prefix(owner) + &template_digest::without_restarts(&template),
         digest_with_restarts: template_digest::with_restarts_by_others(&template),
         revisions: [].into(),
     }
@@ -101,8 +108,37 @@ impl<'a> Users<'a> {
         self.with_revisions(templates.collect(), copy_id)
     }
 
+    /// Identifies the templates of the workloads, apart from their restarts.
+    pub fn template_digests(&self) -> Vec<String> {
+        self.workloads.iter().map(|it| identify(&it.object).digest).collect()
+    }
+
+    /// Whether a canary has a node and is not ready. It is slow or failing, so its edit must not pass.
+    pub fn has_unready_canary(&self) -> bool {
+        let is_canary = |pod: &&User| {
+            let mut names = pod.config_maps.iter();
+            names.any(|name| CopyKind::of(name) == Some(CopyKind::Canary))
+        };
+        self.pods().filter(is_canary).any(|pod| {
+            let mut conditions = pod.object.data["status"]["conditions"].as_array().into_iter().flatten();
+            let is_ready = conditions.any(|it| it["type"] == "Ready" && it["status"] == "True");
+            pod.object.data["spec"]["nodeName"].is_string() && !is_ready
+        })
+    }
+
+    /// Returns the templates from before `deploy`, with the present pods. A restart that has failed to count is part of them.
+    pub fn old_templates(&self, deploy: &Deploy) -> Templates {
+        let mut templates = deploy.templates.clone();
+        for workload in self.workloads.iter().filter(|_| deploy.has_failed) {
+            if let Some(old) = templates.get_mut(&workload.to_string()) {
+                old.digest_with_restarts = identify(&workload.object).digest_with_restarts;
+            }
+        }
+        self.with_revisions(templates, &deploy.copy_id)
+    }
+
     /// Adds the hashes of the present pods, which change when the operator restarts a template.
-    pub fn with_revisions(&self, mut templates: Templates, copy_id: &str) -> Templates {
+    fn with_revisions(&self, mut templates: Templates, copy_id: &str) -> Templates {
         let copy = CopyKind::Deploy.name(self.config_map, copy_id);
         for pod in self.pods().filter(|pod| !pod.config_maps.contains(&copy)) {
             if let Some(origin) = origin_among(&pod.object.metadata, &templates)

@@ -36,6 +36,16 @@ impl Workload {
         self.kind == WorkloadKind::StatefulSet && self.spec()["podManagementPolicy"] != "Parallel"
     }
 
+    /// Returns how many pods its rolling update may add.
+    pub fn max_surge(&self) -> usize {
+        let strategy = match self.kind {
+            WorkloadKind::Deployment | WorkloadKind::Rollout => "strategy",
+            WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => "updateStrategy",
+        };
+        let limit = &self.spec()[strategy]["rollingUpdate"]["maxSurge"];
+        to_pods(limit, self.replicas().desired, Rounding::Up).unwrap_or(0)
+    }
+
     /// Returns how many pods its rolling update may take away; `None` for `Recreate`.
     pub fn max_unavailable(&self) -> Option<usize> {
         let (strategy, replicas) = (&self.spec()["strategy"], self.replicas().desired);

@@ -68,6 +68,8 @@ pub(crate) struct Workload {
     pub(crate) is_generation_observed: bool,
     /// How many pods its own rolling update may take away; `None` if it sets no limit.
     pub(crate) max_unavailable: Option<usize>,
+    /// How many pods its rolling update may add.
+    pub(crate) max_surge: usize,
     /// The seconds that its probes allow a pod to start.
     pub(crate) declared_start_seconds: u32,
     pub(crate) has_init_containers: bool,

@@ -61,6 +61,7 @@ pub(crate) fn describe(workload: &Workload) -> facts::Workload {
             .replica_failure()
             .map(|message| with_detail("ReplicaFailure", Some(message))),
         max_unavailable: workload.max_unavailable(),
+        max_surge: workload.max_surge(),
         is_ordered: workload.is_ordered(),
         is_generation_observed: replicas.is_observed,
         desired: replicas.desired,

@@ -31,6 +31,9 @@ const REFRESH_DELAY: SignedDuration = SignedDuration::from_secs(95);
 /// How long an undo or an urgent change waits for a disruption budget.
 const MAX_REFUSAL: SignedDuration = SignedDuration::from_secs(20);
 
+/// Stands for the last deploy in the status, while the `ConfigMap`s are getting values that the pods must restart for.
+const RESTART_OWED: &str = "restart-owed";
+
 /// Why a workload has fewer pods with the canary's values than its stage asks for.
 pub(super) enum Shortfall {
     Waiting(String),
@@ -125,11 +128,13 @@ fn stored_or_new_status<'s>(
         }
         status.files.clone_from(&values.files);
     }
-    if status.deployed != values.deployed {
-        status.deployed.clone_from(&values.deployed);
+    // Such a deploy restarts nothing, but must not cancel a restart for other values either.
+    let is_owed = status.deployed.as_deref() == Some(RESTART_OWED);
+    if status.deployed != values.deployed && !is_owed {
         status.values.clone_from(&values.after_deploy);
         status.spared = None;
     }
+    status.deployed.clone_from(&values.deployed);
     if values.is_newly_held {
         status.values.clone_from(&values.initial);
         status.canary_values = None;
@@ -230,6 +235,9 @@ impl Restarts<'_> {
             status.canary_values.clone_from(&values.canary);
             status.since = Some(self.now.to_string());
             status.tries = 0;
+        }
+        if status.values != values.all {
+            status.deployed = Some(RESTART_OWED.to_owned());
         }
         status
             .confirmed_at

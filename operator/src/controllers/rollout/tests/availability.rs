@@ -81,6 +81,15 @@ fn raised_quota_admits_only_one_surge_canary() {
 }
 
 #[test]
+fn bad_canary_replaces_no_other_pod_under_a_surge_of_three() {
+    let mut world = admitted(surging(10).with_strategy(0, 3), &Value::Null);
+    let bad = world.publish("colour", BAD);
+    world.deliver(&[bad]);
+    assert_eq!(world.reached(BAD), [1]);
+    assert_eq!((world.workloads[0].restarts, world.workloads[0].evictions), (0, 2));
+}
+
+#[test]
 fn full_quota_costs_one_eviction() {
     for shutdown_seconds in [5, 30] {
         let mut workload = FakeWorkload::new(Deployment, "web", ENV_FROM, 3).with_strategy(1, 0);

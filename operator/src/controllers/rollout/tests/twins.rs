@@ -1,8 +1,7 @@
 //! Runs admission, the deploy planner and the rollout planner together, against a small model of Kubernetes.
 //!
 //! The same steps go to a twin without Confman, which is the oracle: the application must never be worse off. `cases.txt` has
-//! directed histories, and `recorded.txt` the faults and a digest of the writes of each random one. Both list the faults
-//! that are known, so that a test fails when one appears or goes away.
+//! directed histories, and `CONFMAN_TWIN_SEEDS` chooses the random ones.
 
 mod application;
 mod confman;
@@ -16,32 +15,9 @@ mod pod;
 mod random;
 mod twin;
 
-use std::collections::BTreeSet;
-use std::path::Path;
-
-use confman_api::digest::Digest;
 use confman_testing::seeds::seeds;
 
 use self::history::History;
-use self::oracle::Fault;
-
-const RECORDED_SEEDS: u64 = 200;
-
-fn read(file: &str) -> (std::path::PathBuf, String) {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/controllers/rollout/tests/twins");
-    let path = folder.join(file);
-    let text = std::fs::read_to_string(&path).expect("a text file");
-    (path, text)
-}
-
-fn name_all(faults: &BTreeSet<Fault>) -> String {
-    let names: Vec<_> = faults.iter().map(|fault| format!("{fault:?}")).collect();
-    if names.is_empty() {
-        "ok".to_owned()
-    } else {
-        names.join(" ")
-    }
-}
 
 /// Maps `items` on two threads, and keeps their order.
 fn in_parallel<T: Sync, R: Send>(items: &[T], map: impl Fn(&T) -> R + Sync) -> Vec<R> {
@@ -54,55 +30,35 @@ fn in_parallel<T: Sync, R: Send>(items: &[T], map: impl Fn(&T) -> R + Sync) -> V
     })
 }
 
-#[test]
-fn directed_histories_have_exactly_the_listed_faults() {
-    let (_, text) = read("cases.txt");
-    let cases: Vec<_> = text
-        .lines()
-        .filter(|line| !line.is_empty() && !line.starts_with('#'))
-        .collect();
-    let mismatches = in_parallel(&cases, |case| {
-        let (history, expected) = case.split_once(" => ").expect("a history and its result");
-        let (faults, writes) = History::play(history);
-        let found = name_all(&faults);
-        (found != expected).then(|| format!("{case}, but found {found}\n  {}\n", writes.join("\n  ")))
+fn assert_no_fault(histories: &[String]) {
+    let failures = in_parallel(histories, |history| {
+        let (_, steps) = history.split_once(": ").unwrap_or(("", history));
+        let (faults, writes) = History::play(steps);
+        (!faults.is_empty()).then(|| format!("{history} => {faults:?}\n  {}\n", writes.join("\n  ")))
     });
-    let mismatches: String = mismatches.into_iter().flatten().collect();
-    assert!(mismatches.is_empty(), "{mismatches}");
+    let failures: String = failures.into_iter().flatten().collect();
+    assert!(failures.is_empty(), "{failures}");
 }
 
 #[test]
-fn random_histories_have_the_recorded_faults_and_writes() {
-    let (path, text) = read("recorded.txt");
-    let is_recording = std::env::var_os("CONFMAN_WRITE_GENERATED").is_some();
-    let chosen = if is_recording {
-        0..RECORDED_SEEDS
-    } else {
-        seeds("CONFMAN_TWIN_SEEDS", 20)
-    };
-    let chosen: Vec<_> = chosen.map(|seed| seed % RECORDED_SEEDS).collect();
-    let results = in_parallel(&chosen, |seed| {
-        let history = random::generate(*seed);
-        let (faults, writes) = History::play(&history);
-        let line = format!(
-            "{seed} {:.12} {}\n",
-            Digest::of_canonical(&writes).hex(),
-            name_all(&faults)
-        );
-        let is_recorded = text.split_inclusive('\n').any(|recorded| recorded == line);
-        if chosen.len() == 1 || !(is_recorded || is_recording) {
-            eprintln!("{line}{history}\n  {}", writes.join("\n  "));
-        }
-        (line, is_recorded)
-    });
-    if is_recording {
-        let lines: String = results.into_iter().map(|(line, _)| line).collect();
-        return std::fs::write(path, lines).expect("it is written");
-    }
-    let changed = results.into_iter().filter(|(_, is_recorded)| !is_recorded);
-    let changed: String = changed.map(|(line, _)| line).collect();
-    assert!(
-        changed.is_empty(),
-        "these differ from recorded.txt. If that is intended, run this test with CONFMAN_WRITE_GENERATED=1:\n{changed}"
-    );
+fn directed_histories_end_no_worse_than_in_plain_kubernetes() {
+    let cases = include_str!("twins/cases.txt").lines();
+    let cases = cases.filter(|line| !line.is_empty() && !line.starts_with('#'));
+    assert_no_fault(&cases.map(str::to_owned).collect::<Vec<_>>());
+}
+
+#[test]
+fn random_histories_end_no_worse_than_in_plain_kubernetes() {
+    let chosen = seeds("CONFMAN_TWIN_SEEDS", 20);
+    let histories = chosen.map(|seed| format!("seed {seed}: {}", random::generate(seed)));
+    assert_no_fault(&histories.collect::<Vec<_>>());
+}
+
+/// Prints all writes of the history in `CONFMAN_TWIN_HISTORY`.
+#[test]
+#[ignore = "explains one history"]
+fn explain_history() {
+    let (faults, writes) = History::play(&std::env::var("CONFMAN_TWIN_HISTORY").expect("a history"));
+    eprintln!("{}", writes.join("\n"));
+    assert!(faults.is_empty(), "{faults:?}");
 }

@@ -217,6 +217,7 @@ impl FakeWorkload {
 
     pub(super) const fn with_strategy(mut self, max_unavailable: usize, max_surge: i32) -> Self {
         self.spec.max_unavailable = Some(max_unavailable);
+        self.spec.max_surge = max_surge.unsigned_abs() as usize;
         self.max_surge = Some(max_surge);
         self
     }

@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::Deploys;
 use super::baseline::short_digest;
+use super::encoding::{DEPLOYS_ANNOTATION, room_for};
 use super::files::{Edit, Winner, edit_between, set_file};
 use crate::config_map::{annotation, entries};
 
@@ -18,6 +19,8 @@ pub const IGNORED_ANNOTATION: &str = "confman.io/ignored-edit";
 // Kubernetes limits all annotations together to 256 KiB, and a deploy must not fail for ours.
 const MAX_IGNORED_KEYS: usize = 100;
 const MAX_TEXT_BYTES: usize = 64 * 1024;
+/// For the names and digests of the keys, here and in the annotation of the deploys.
+const RESERVED_BYTES: usize = 40 * 1024;
 
 /// What an ignored update would have done to one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,7 +58,8 @@ pub fn record_ignored_changes(map: &mut ConfigMap, attempted: &ConfigMap) {
     accept_published(&mut deploys);
     let bytes = entries(attempted);
     let mut changes = BTreeMap::new();
-    let mut text_budget = MAX_TEXT_BYTES;
+    let room = room_for(&map.metadata, &[IGNORED_ANNOTATION, DEPLOYS_ANNOTATION]);
+    let mut text_budget = MAX_TEXT_BYTES.min(room.saturating_sub(RESERVED_BYTES));
     for key in deploys.ignored.keys().take(MAX_IGNORED_KEYS) {
         let digest = bytes.get(key.as_str()).copied().map(short_digest);
         let mut text = attempted.data.as_ref().and_then(|data| data.get(key)).cloned();

@@ -15,7 +15,10 @@ use kube::ResourceExt as _;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-use super::files::{Edit, FileId, Files, content_of};
+use super::files::{Content, Edit, FileId, Files, KnownFiles, content_of};
+use super::helm::Signal;
+use super::manifest::{CLIENT_SIDE_APPLY, HELM};
+use super::report::{PENDING_ANNOTATION, describe_pending_edit};
 use super::{Deploy, Deploys, baseline};
 use crate::config_map::{
     BASELINE_ANNOTATION, LAST_APPLIED_ANNOTATION, annotation, consents_to, content_digest, import_command,
@@ -24,9 +27,8 @@ use crate::config_map::{
 
 /// JSON, compressed with gzip and encoded in base64.
 pub const DEPLOYS_ANNOTATION: &str = "confman.io/deploys";
-pub(super) const HELM_NAMESPACE_ANNOTATION: &str = "meta.helm.sh/release-namespace";
 /// Kubernetes limits all annotations together to 256 KiB, and a deploy must not fail for ours.
-const MAX_ANNOTATIONS_BYTES: usize = 240 * 1024;
+const MAX_ANNOTATIONS_BYTES: usize = 254 * 1024;
 const MAX_JSON_BYTES: usize = 8 * 1024 * 1024;
 /// Raise this with any change that an earlier release would misread. Release 0.7.0 wrote this format without a version.
 const FORMAT_VERSION: u32 = 1;
@@ -77,9 +79,20 @@ fn decompress(text: &str) -> Option<Vec<u8>> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stored {
     Everything,
-    /// Files that both sides change may conflict as a whole.
+    /// It has every edit, but a file that both sides change may conflict as a whole.
     Partly,
+    /// The `ConfigMap` is left as it was.
     Nothing,
+}
+
+/// The versions of files that the deploys name, each with its key.
+type NamedFiles<'a> = BTreeSet<(&'a String, &'a FileId)>;
+
+/// Returns how many bytes the annotations of `metadata` can grow, if `replaced` goes.
+pub(super) fn room_for(metadata: &ObjectMeta, replaced: &[&str]) -> usize {
+    let others = metadata.annotations.iter().flatten();
+    let others = others.filter(|(name, _)| !replaced.contains(&name.as_str()));
+    MAX_ANNOTATIONS_BYTES.saturating_sub(others.map(|(name, value)| name.len() + value.len()).sum())
 }
 
 impl Deploys {
@@ -95,13 +108,22 @@ impl Deploys {
         }
     }
 
-    fn encode(&self, files: &BTreeSet<&FileId>) -> Option<String> {
+    /// Keeps each of `files` whole, or as a patch of the file with its key among `bases`.
+    fn encode(&self, files: &NamedFiles<'_>, bases: &Files) -> Option<String> {
+        let mut fields = Self {
+            known: KnownFiles::default(),
+            patches: Vec::new(),
+            ..self.clone()
+        };
+        for (key, id) in files.iter().filter(|(key, id)| bases.get(*key) != Some(*id)) {
+            match bases.get(*key).and_then(|base| self.known.to_patch(id, base)) {
+                Some(patch) => fields.patches.push(patch),
+                None => fields.known.copy_from(&self.known, id),
+            }
+        }
         let stored = Versioned {
             version: FORMAT_VERSION,
-            fields: Self {
-                known: self.known.only(files),
-                ..self.clone()
-            },
+            fields,
         };
         let json = serde_json::to_vec(&stored)
             .ok()
@@ -142,123 +164,111 @@ impl Deploys {
     pub fn discard(metadata: &mut ObjectMeta) {
         let annotations = metadata.annotations.get_or_insert_default();
         annotations.remove(DEPLOYS_ANNOTATION);
+        annotations.remove(PENDING_ANNOTATION);
         annotations.insert(BASELINE_ANNOTATION.to_owned(), baseline::UNKNOWN_BASELINE.to_owned());
     }
 
-    /// Gives `map` the content and this state. Without room for the state, it stays marked as overwritten, so that the
-    /// operator leaves the content alone.
+    /// Gives `map` the content and this state.
     pub fn store(&mut self, map: &mut ConfigMap) -> Stored {
-        self.fill(map);
-        let stored = self.write(map);
+        let mut next = map.clone();
+        self.fill(&mut next);
+        let stored = self.write(&mut next);
         if stored != Stored::Nothing {
-            let digest = content_digest(map);
-            map.annotations_mut()
+            let digest = content_digest(&next);
+            next.annotations_mut()
                 .insert(PROJECTION_DIGEST_ANNOTATION.to_owned(), digest);
+            *map = next;
+        } else if !self.temporary.is_empty() && self.has_unrecorded() {
+            // There is no room to keep the deploy beneath the temporary values, so it replaces them as in plain Kubernetes.
+            self.content = self.permanent();
+            self.temporary.clear();
+            return self.store(map);
         }
         stored
     }
 
     /// Adds the files of `map` to those that are known.
     pub(super) fn learn(&mut self, map: &ConfigMap) -> Files {
-        let files = self.known.add(content_of(map));
+        let files = self.learn_content(content_of(map));
         if let Some(manifest) = &mut self.manifest {
             baseline::resolve(manifest, &files);
         }
         files
     }
 
+    pub(super) fn learn_content(&mut self, content: Content) -> Files {
+        let files = self.known.add(content);
+        self.patches.retain(|patch| !self.known.add_patched(patch));
+        files
+    }
+
     /// Stores this in the annotations of `map`, with as many of the files that it names as there is room for.
     pub fn write(&mut self, map: &mut ConfigMap) -> Stored {
-        self.keep_helm_updating(&mut map.metadata);
-        self.last_applied = last_applied_digest(&map.metadata).filter(|_| self.pending.is_some());
-        let present = self.known.add(content_of(map));
-        let annotations = map.metadata.annotations.get_or_insert_default();
-        annotations.remove(DEPLOYS_ANNOTATION);
-        let used: usize = annotations.iter().map(|(name, value)| name.len() + value.len()).sum();
-        for (stored, files) in self.choices_of_files(&present) {
-            if let Some(text) = self
-                .encode(&files)
-                .filter(|text| used + text.len() <= MAX_ANNOTATIONS_BYTES)
-            {
-                annotations.insert(DEPLOYS_ANNOTATION.to_owned(), text);
-                return stored;
-            }
+        let mut metadata = map.metadata.clone();
+        std::mem::take(&mut self.helm).restore(&mut metadata);
+        if self.pending.is_some() || !self.ignored.is_empty() {
+            self.helm = Signal::hide(&mut metadata);
         }
-        Stored::Nothing
+        self.last_applied = last_applied_digest(&metadata).filter(|_| self.pending.is_some());
+        let note = self.pending.as_ref().map(|it| describe_pending_edit(it, &metadata));
+        let annotations = metadata.annotations.get_or_insert_default();
+        annotations.remove(PENDING_ANNOTATION);
+        annotations.extend(note.map(|note| (PENDING_ANNOTATION.to_owned(), note)));
+        let present = self.known.add(content_of(map));
+        let Some((stored, text)) = self.encode_within(room_for(&metadata, &[DEPLOYS_ANNOTATION]), &present) else {
+            return Stored::Nothing;
+        };
+        map.metadata = metadata;
+        map.annotations_mut().insert(DEPLOYS_ANNOTATION.to_owned(), text);
+        stored
     }
 
-    /// Lists ever smaller sets of files to store. The content has those that are `present`, until a deploy overwrites it.
-    fn choices_of_files<'a>(&'a self, present: &'a Files) -> [(Stored, BTreeSet<&'a FileId>); 4] {
-        let deploys = self
-            .pending
-            .iter()
-            .chain(self.staged.iter().map(|staged| &staged.deploy));
-        let mut edits: Vec<&Edit> = deploys.clone().map(|deploy| &deploy.edit).collect();
+    /// Whole files outlast an update that admission misses, while patches of the `present` ones then need the backup.
+    fn encode_within(&mut self, room: usize, present: &Files) -> Option<(Stored, String)> {
+        let fits = |text: &String| text.len() <= room;
+        let all = self.named_files(present);
+        let whole = self.encode(&all, &Files::new()).filter(fits);
+        if let Some(text) = whole.or_else(|| self.encode(&all, present).filter(fits)) {
+            return Some((Stored::Everything, text));
+        }
+        while self.unrecorded.len() > 1 {
+            self.join_unrecorded(0);
+        }
+        let unpublished = self.unrecorded.iter().map(|deploy| &deploy.edit);
+        let changes = unpublished.chain(self.pending.iter().map(|it| &it.edit)).flatten();
+        let results = changes.filter_map(|(key, change)| Some((key, change.after.as_ref()?)));
+        let text = self.encode(&results.collect(), present).filter(fits)?;
+        Some((Stored::Partly, text))
+    }
+
+    /// Lists both sides of each edit, and the files of the manifests that are not `present`.
+    fn named_files(&self, present: &Files) -> NamedFiles<'_> {
+        let staged = self.staged.iter();
+        let deploys = self.pending.iter().chain(staged.clone().map(|staged| &staged.deploy));
+        let mut manifests: Vec<&Files> = deploys.clone().map(|deploy| &deploy.manifest).collect();
+        manifests.extend(staged.flat_map(|staged| &staged.manifest_before).chain(&self.manifest));
+        let mut files: NamedFiles<'_> = manifests.into_iter().flatten().collect();
+        files.retain(|(key, id)| present.get(*key) != Some(*id));
+        let mut edits: Vec<&Edit> = deploys.map(|deploy| &deploy.edit).collect();
         edits.extend(self.unrecorded.iter().map(|deploy| &deploy.edit));
         edits.extend([&self.temporary, &self.ignored]);
-        let changes = edits.into_iter().flat_map(Edit::values);
-        let edited: BTreeSet<_> = changes
-            .clone()
-            .flat_map(|change| change.before.iter().chain(&change.after))
-            .collect();
-        let results: BTreeSet<_> = changes.flat_map(|change| &change.after).collect();
-        let earlier = self.staged.iter().flat_map(|staged| &staged.manifest_before);
-        let manifests = deploys
-            .map(|deploy| &deploy.manifest)
-            .chain(&self.manifest)
-            .chain(earlier);
-        let present: BTreeSet<_> = present.values().collect();
-        let bases = &manifests.flat_map(Files::values).collect::<BTreeSet<_>>() - &present;
-        [
-            (Stored::Everything, &edited | &bases),
-            (Stored::Partly, &(&edited - &present) | &bases),
-            (Stored::Partly, &results - &present),
-            (Stored::Partly, BTreeSet::new()),
-        ]
-    }
-
-    /// Whether a deployer has applied a manifest since this was written. If that is a rollback, the content does not show it.
-    pub fn has_missed_deploy(&self, metadata: &ObjectMeta) -> bool {
-        let has_helm_written =
-            self.helm_namespace.is_some() && annotation(metadata, HELM_NAMESPACE_ANNOTATION).is_some();
-        let digests = self.last_applied.zip(last_applied_digest(metadata));
-        has_helm_written || digests.is_some_and(|(seen, present)| seen != present)
-    }
-
-    /// Helm 3 sends no update if the object already matches its manifest, which would hide the rollback of a deploy that the
-    /// content lacks. For that time, the object goes without an annotation that Helm always sets.
-    fn keep_helm_updating(&mut self, metadata: &mut ObjectMeta) {
-        let is_behind = self.pending.is_some() || !self.ignored.is_empty();
-        let should_hide = is_behind && is_patched_by_helm(metadata);
-        let annotations = metadata.annotations.get_or_insert_default();
-        let value = annotations
-            .remove(HELM_NAMESPACE_ANNOTATION)
-            .or(self.helm_namespace.take());
-        if should_hide {
-            self.helm_namespace = value;
-        } else {
-            annotations.extend(value.map(|value| (HELM_NAMESPACE_ANNOTATION.to_owned(), value)));
+        for (key, change) in edits.into_iter().flatten() {
+            files.extend(change.before.iter().chain(&change.after).map(|id| (key, id)));
         }
+        files
+    }
+
+    /// Names the deployer that has applied a manifest since this was written. If that is a rollback, the content does not show it.
+    pub fn find_missed_deployer(&self, metadata: &ObjectMeta) -> Option<&'static str> {
+        let digests = self.last_applied.zip(last_applied_digest(metadata));
+        let has_applied = digests.is_some_and(|(seen, present)| seen != present);
+        (self.helm.is_back(metadata).then_some(HELM)).or(has_applied.then_some(CLIENT_SIDE_APPLY))
     }
 }
 
-/// Whether Helm writes the object, and not by server-side apply.
-fn is_patched_by_helm(metadata: &ObjectMeta) -> bool {
-    let owners = metadata.managed_fields.iter().flatten().filter(|entry| {
-        let mut fields = entry.fields_v1.iter();
-        fields.any(|fields| fields.0["f:metadata"]["f:annotations"]["f:meta.helm.sh/release-name"].is_object())
-    });
-    owners.map(|entry| entry.operation.as_deref() == Some("Update")).min() == Some(true)
-}
-
-pub(crate) fn restore_helm_annotation(metadata: &mut ObjectMeta) {
-    if let Some(value) = Deploys::decode(metadata)
-        .ok()
-        .flatten()
-        .and_then(|deploys| deploys.helm_namespace)
-    {
-        let annotations = metadata.annotations.get_or_insert_default();
-        annotations.entry(HELM_NAMESPACE_ANNOTATION.to_owned()).or_insert(value);
+pub(crate) fn restore_helm_signal(metadata: &mut ObjectMeta) {
+    if let Ok(Some(deploys)) = Deploys::decode(metadata) {
+        deploys.helm.restore(metadata);
     }
 }
 

@@ -1,10 +1,12 @@
 //! All that can happen to the deploys of a `ConfigMap`. Outside this module and its siblings, nothing else changes them.
 
 use confman_api::deploy::DeployProgress;
+use confman_api::digest::Digest;
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::files::{Content, content_of, edit_between, join};
-use super::{Deploy, Deploys, Obstacle, Phase, Pods, Staged, Templates};
+use super::{Block, Deploy, Deploys, Obstacle, Phase, Pods, Staged, Templates, new_id};
 
 pub enum Event<'a> {
     /// The projection accepts deploys, or does not.
@@ -30,14 +32,26 @@ pub enum Event<'a> {
     OldPodsSeen(Templates),
     /// Kubernetes replaces pods for a template that is new with the pending deploy.
     NewTemplate,
-    /// The new template was that of the deploy which the pending one has replaced.
-    NewTemplateWasEarlier,
-    /// The workload has returned to its template from before the pending deploy.
-    TemplateRolledBack,
-    /// The pods have restarted for a rollback.
+    /// The workloads have returned to their templates from before the pending deploy, at this time.
+    TemplateRolledBack(Timestamp),
+    /// At this time, the pod templates and the files of the pending deploy's workloads are this combination.
+    CombinationSeen(Digest, Timestamp),
+    /// Someone has asked to drop the pending deploy.
+    Discarded,
+    /// At this time, the rollout is blocked with this cause, or is not.
+    BlockSeen(Option<String>, Timestamp),
+    /// The deploy that is baking stays, whatever becomes of its rollout.
+    BakeSkipped,
+    /// The pods have restarted for a deploy that no rollout delivers.
     PodsRestarted,
-    /// The pending deploy is about to be published. From now on, the nodes may have it.
-    Staged,
+    /// The pending deploy is about to be published, while these files are temporary. From now on, the nodes may have it.
+    Staged(&'a Content),
+    /// At this time, the nodes have the permanent files `for_all` for all pods, and these `temporary` ones for the last good view.
+    ViewsSeen {
+        for_all: &'a Content,
+        temporary: &'a Content,
+        now: Timestamp,
+    },
     /// The nodes have published the pending deploy for its rollout.
     Published,
     /// The pending deploy cannot be published yet.
@@ -61,6 +75,7 @@ impl Deploys {
                     .take_if(|pending| !is_accepted && pending.phase != Phase::Updating);
             }
             Event::Postponed(deploy, templates) => self.pending = Some(Deploy { templates, ..deploy }),
+            Event::Discarded => self.pending = None,
             Event::LetThrough(deploy) if self.undoes_restart(&deploy) => self.apply(deploy, Pods::Restart),
             Event::LetThrough(deploy) | Event::Finished(deploy) => self.apply(deploy, Pods::Keep),
             Event::ContentChanged => self.settle(),
@@ -75,7 +90,7 @@ impl Deploys {
             }
             Event::Overwritten { backup, published } => {
                 if let Some(earlier) = backup.map(content_of).or_else(|| published.cloned()) {
-                    let files = self.known.add(earlier);
+                    let files = self.learn_content(earlier);
                     self.content = self.merge_unrecorded(files);
                 }
             }
@@ -85,18 +100,36 @@ impl Deploys {
                 }
             }
             Event::NewTemplate => self.enter(Phase::Updating),
-            Event::NewTemplateWasEarlier => self.enter(Phase::Waiting(None)),
-            Event::TemplateRolledBack => {
-                self.enter(Phase::Undone(
-                    "its workload has returned to the earlier pod template".to_owned(),
-                ));
+            Event::TemplateRolledBack(_) if self.pending.iter().any(|pending| pending.has_failed) => {
+                let cause = "its workload has returned to the pod template with which it has failed";
+                self.enter(Phase::Undone(cause.to_owned()));
+            }
+            Event::TemplateRolledBack(now) => self.try_again(now),
+            Event::CombinationSeen(combination, now) => self.follow_combination(combination, now),
+            Event::BlockSeen(cause, now) => {
+                let since = self.block.as_ref().map_or(now, |block| block.since);
+                self.block = cause.map(|cause| Block { since, cause });
+            }
+            Event::BakeSkipped => {
+                self.keep_baking_deploy();
+                self.block = None;
             }
             Event::PodsRestarted => self.restarting_since = None,
-            Event::Staged => self.staged = self.staged.take().or_else(|| self.pending.clone().map(Staged::new)),
+            Event::Staged(temporary) => self.stage(temporary),
+            Event::ViewsSeen {
+                for_all,
+                temporary,
+                now,
+            } => self.follow_trial(for_all, temporary, now),
             Event::Published => self.enter(Phase::RollingOut),
+            // Admission has checked the edit itself, so the rule may be about the temporary values.
+            Event::Delayed(Obstacle::Refusal(cause)) if self.is_on_trial() => {
+                self.enter(Phase::Waiting(Some(Obstacle::Temporary(cause))));
+            }
             Event::Delayed(obstacle) => self.enter(Phase::Waiting(Some(obstacle))),
             Event::RolloutReported(progress) => self.follow_rollout(progress),
-            Event::Withdrawn => self.staged = None,
+            // The content has a baking deploy until the rollout has taken it back.
+            Event::Withdrawn => drop(self.staged.take_if(|staged| !staged.is_baking())),
             Event::Recorded => {
                 self.unrecorded.clear();
                 self.obstacle = None;
@@ -113,8 +146,59 @@ impl Deploys {
         }
     }
 
+    /// Makes the pending deploy wait for another canary, under an ID that the nodes do not know.
+    fn try_again(&mut self, now: Timestamp) {
+        let Some(pending) = self.pending.take() else { return };
+        self.pending = Some(Deploy {
+            id: new_id(&pending.id, now),
+            edit: self.outcome(&pending).edit,
+            phase: Phase::Waiting(None),
+            has_failed: false,
+            tried: None,
+            at: now,
+            ..pending
+        });
+    }
+
+    /// A canary tests one combination, and says nothing of any other.
+    fn follow_combination(&mut self, combination: Digest, now: Timestamp) {
+        let is_staged = self.is_pending_staged();
+        let pending = self.pending.as_mut().filter(|it| it.phase != Phase::Updating);
+        let tested = pending.filter(|pending| is_staged || pending.has_failed);
+        if tested.is_some_and(|pending| *pending.tried.get_or_insert(combination) != combination) {
+            self.try_again(now);
+        }
+    }
+
+    fn stage(&mut self, temporary: &Content) {
+        let Some(pending) = self.pending.clone() else { return };
+        // Its canary may restart pods on the present content, which a rollback must then replace like any other deploy.
+        self.previous.take_if(|previous| previous.restarted_templates.is_none());
+        let mut trial = self.outcome(&pending).content.files;
+        trial.retain(|key, _| pending.edit.contains_key(key) && temporary.contains_key(key));
+        self.staged = Some(Staged {
+            trial,
+            ..Staged::new(pending)
+        });
+    }
+
+    /// Ends a trial once it has passed its stages, or once one of its temporary values has ended.
+    fn follow_trial(&mut self, for_all: &Content, temporary: &Content, now: Timestamp) {
+        let running = self.pending.clone().filter(|it| self.is_on_trial() && !it.has_failed);
+        let Some((pending, staged)) = running.zip(self.staged.clone()) else {
+            return;
+        };
+        let for_all = self.known.add(for_all.clone());
+        if staged.trial.iter().all(|(key, file)| for_all.get(key) == Some(file)) {
+            self.apply(Deploy { at: now, ..pending }, Pods::Restart);
+        } else if !staged.trial.keys().all(|key| temporary.contains_key(key)) {
+            self.try_again(now);
+        }
+    }
+
     fn settle(&mut self) {
         if let Some(pending) = self.pending.clone()
+            && !self.is_on_trial()
             && self.is_in_effect(&pending)
         {
             self.apply(pending, Pods::Keep);
@@ -129,7 +213,7 @@ impl Deploys {
                 DeployProgress::Failed { .. } => self.reopen_staged(),
             }
         }
-        let is_staged = self.is_pending_staged();
+        let (is_staged, is_trial) = (self.is_pending_staged(), self.is_on_trial());
         let Some(pending) = self.pending.as_mut().filter(|_| is_staged) else {
             return;
         };
@@ -138,6 +222,11 @@ impl Deploys {
             DeployProgress::Unknown => {}
             DeployProgress::RollingOut => self.enter(Phase::RollingOut),
             DeployProgress::Failed { cause } => self.enter(Phase::Undone(cause.clone())),
+            DeployProgress::Delivered if is_trial => {
+                // The temporary values hide all of its lines there.
+                let pending = pending.clone();
+                self.apply(pending, Pods::Restart);
+            }
             DeployProgress::Delivered => {
                 // Later changes have replaced whatever the content lacks of it.
                 pending.edit.clear();
@@ -152,6 +241,7 @@ impl Deploys {
         let Some(Staged {
             deploy,
             manifest_before,
+            ..
         }) = self.staged.clone()
         else {
             return;

@@ -1,12 +1,13 @@
 //! Names the files of a `ConfigMap` by their digests, and merges edits of them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::ops::Range;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::deploy::FileContent;
 use confman_api::digest::Digest;
-use confman_formats::merge::merge_lines;
+use confman_formats::merge::{diff_lines, merge_lines};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
@@ -118,6 +119,28 @@ pub(super) struct Merged {
     pub conflicts: Vec<String>,
 }
 
+/// A text as its difference from another, which takes little room for an edit of a large file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Patch {
+    base: FileId,
+    /// Each replaces these lines of the base.
+    hunks: Vec<(Range<usize>, String)>,
+}
+
+impl Patch {
+    fn apply(&self, base: &str) -> Option<String> {
+        let lines: Vec<_> = base.split_inclusive('\n').collect();
+        let (mut text, mut position) = (String::new(), 0);
+        for (replaced, replacement) in &self.hunks {
+            text.push_str(&lines.get(position..replaced.start)?.concat());
+            text.push_str(replacement);
+            position = replaced.end;
+        }
+        text.push_str(&lines.get(position..)?.concat());
+        Some(text)
+    }
+}
+
 /// The files whose content is known. Any other can be compared, but not merged by line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct KnownFiles(BTreeMap<FileId, FileContent>);
@@ -147,9 +170,26 @@ impl KnownFiles {
         }
     }
 
-    pub(super) fn only(&self, ids: &BTreeSet<&FileId>) -> Self {
-        let kept = self.0.iter().filter(|(id, _)| ids.contains(id));
-        Self(kept.map(|(id, file)| (id.clone(), file.clone())).collect())
+    pub(super) fn copy_from(&mut self, other: &Self, id: &FileId) {
+        self.0.extend(other.0.get(id).map(|file| (id.clone(), file.clone())));
+    }
+
+    /// Returns `None` unless both are known texts.
+    pub(super) fn to_patch(&self, id: &FileId, base: &FileId) -> Option<Patch> {
+        let old: Vec<_> = self.text(Some(base))?.split_inclusive('\n').collect();
+        let new: Vec<_> = self.text(Some(id))?.split_inclusive('\n').collect();
+        let mut hunks = Vec::new();
+        for hunk in diff_lines(&old, &new) {
+            hunks.push((hunk.old, new.get(hunk.new)?.concat()));
+        }
+        let base = base.clone();
+        Some(Patch { base, hunks })
+    }
+
+    /// Adds the text of `patch`. Returns false if its base is not known.
+    pub(super) fn add_patched(&mut self, patch: &Patch) -> bool {
+        let text = self.text(Some(&patch.base)).and_then(|base| patch.apply(base));
+        text.map(|text| self.add_file(FileContent::Text(text))).is_some()
     }
 
     pub(super) fn content(&self, files: &Files) -> Content {

@@ -10,6 +10,8 @@ use super::{Deploy, Deploys, Obstacle, Phase, Update};
 use crate::config_map::{consents_to, import_command};
 use crate::text::escape_unprintable;
 
+/// Says in plain text that the content lacks an edit. Removing it discards that edit.
+pub const PENDING_ANNOTATION: &str = "confman.io/pending-edit";
 const MAX_KEYS_IN_MESSAGE: usize = 5;
 
 /// What a deploy would make of a `ConfigMap` that accepts it.
@@ -34,6 +36,7 @@ pub fn preview_deploy(stored: &ConfigMap, rendered: &ConfigMap) -> DeployPreview
         manifest: deploys.learn(rendered),
         hand_edit: None,
         is_repeat: false,
+        is_by_deployer: true,
         lists_keys: true,
     };
     let (deploy, conflicts) = deploys.prepare(&update, None, Timestamp::UNIX_EPOCH);
@@ -86,14 +89,44 @@ pub fn list_keys(keys: &[String]) -> String {
     names.join(", ")
 }
 
+/// Words [`PENDING_ANNOTATION`].
+pub(super) fn describe_pending_edit(pending: &Deploy, map: &ObjectMeta) -> String {
+    let [namespace, name] = [&map.namespace, &map.name].map(|it| it.as_deref().unwrap_or_default());
+    let keys = list_keys(&pending.edit.keys().cloned().collect::<Vec<_>>());
+    let state = match &pending.phase {
+        Phase::Undone(cause) | Phase::Waiting(Some(Obstacle::Refusal(cause))) => format!("was undone: {cause:.300}"),
+        Phase::Updating => "is held back until the pods of the old template are gone".to_owned(),
+        Phase::Waiting(_) | Phase::RollingOut => "is held back until it has passed its canary".to_owned(),
+    };
+    escape_unprintable(&format!(
+        "An edit of {keys} {}. This ConfigMap has the content from before it. Show the edit with `kubectl -n {namespace} get \
+         configmap {} -o yaml`. Discard it until the next deploy with `kubectl -n {namespace} annotate configmap {name} \
+         {PENDING_ANNOTATION}-`",
+        state.replace('`', "'"),
+        pending.copy_name(name)
+    ))
+}
+
 fn describe(deploys: &Deploys, import: &str) -> Option<(DeployState, String)> {
+    let (state, text) = describe_progress(deploys, import)?;
+    let Some(block) = &deploys.block else {
+        return Some((state, text));
+    };
+    let (cause, end) = (&block.cause, block.end().strftime("%H:%M:%S UTC"));
+    Some((
+        state,
+        format!("is blocked: {cause:.1000}. If that lasts, it passes at {end}"),
+    ))
+}
+
+fn describe_progress(deploys: &Deploys, import: &str) -> Option<(DeployState, String)> {
     if let Some(pending) = &deploys.pending {
         return Some(describe_pending(pending));
     }
     if deploys.restarting_since.is_some() {
         return Some((
             DeployState::RollingOut,
-            "is a rollback, for which the pods restart".to_owned(),
+            "is in effect, and the pods restart for it".to_owned(),
         ));
     }
     if !deploys.has_unrecorded() {
@@ -145,7 +178,8 @@ fn describe_pending(pending: &Deploy) -> (DeployState, String) {
         Phase::Undone(cause) => (
             DeployState::Undone,
             format!(
-                "was undone: {cause:.1000}. Fix or revert the edit in Git, or the next new pod template gets it again"
+                "was undone: {cause:.1000}. Fix or revert the edit in Git. It is tried again once the pod template or \
+                 another file of its workloads changes"
             ),
         ),
     }

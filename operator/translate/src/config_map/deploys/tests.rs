@@ -9,9 +9,10 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::{Map, Value, json};
 
-use super::encoding::HELM_NAMESPACE_ANNOTATION;
 use super::files::{content_of, set_content};
-use super::{Conflicts, Content, DEPLOYS_ANNOTATION, Deploys, Event, Stored, Unreadable};
+use super::{
+    Conflicts, Content, DEPLOYS_ANNOTATION, Deploys, Event, PENDING_ANNOTATION, Stored, Unreadable, helm, is_deployer,
+};
 use crate::adoption::{self, LAST_APPLIED_ANNOTATION};
 
 const DEPLOYER: &str = "helm";
@@ -172,55 +173,118 @@ fn update_of_metadata_does_not_roll_a_pending_deploy_back() {
 }
 
 #[test]
-fn helm_3_misses_its_annotation_only_while_a_deploy_is_pending() {
+fn helm_3_misses_a_label_but_no_ownership_mark_while_a_deploy_is_pending() {
     let (old, new) = (files(&[("a", "1")]), files(&[("a", "2")]));
     let fields = json!({"f:metadata": {"f:annotations": {"f:meta.helm.sh/release-name": {}}}});
-    let has_annotation = |map: &ConfigMap| {
-        map.annotations()
-            .get(HELM_NAMESPACE_ANNOTATION)
-            .is_some_and(|value| value == "apps")
+    let has_label = |map: &ConfigMap| map.labels().contains_key("helm.sh/chart");
+    let render = |map: &ConfigMap, manifest: &Content| {
+        let mut attempted = annotated(&with_content(map, manifest), helm::NAMESPACE_ANNOTATION, "apps");
+        attempted
+            .labels_mut()
+            .insert("helm.sh/chart".to_owned(), "shop-1".to_owned());
+        attempted
     };
-    let upgrade = |map: &mut ConfigMap, manifest: &Content| {
-        let attempted = annotated(&with_content(map, manifest), HELM_NAMESPACE_ANNOTATION, "apps");
-        admit(map, attempted, Arrival::Pending);
-    };
+    let upgrade = |map: &mut ConfigMap, manifest: &Content| admit(map, render(map, manifest), Arrival::Pending);
     let mut map = with_manager(&adopted(&old), "Update", &fields);
+    assert!(helm::lacks_signal(&map.metadata));
     for _ in 0..2 {
         upgrade(&mut map, &new);
-        assert!(is_pending(&map) && !has_annotation(&map));
+        assert!(is_pending(&map) && !has_label(&map) && !helm::lacks_signal(&map.metadata));
+        assert!(map.annotations().contains_key(helm::NAMESPACE_ANNOTATION));
     }
     let mut released = map.clone();
     adoption::release(&mut released.metadata);
-    assert!(has_annotation(&released));
-    upgrade(&mut map, &old);
-    assert!(!is_pending(&map) && has_annotation(&map));
+    assert!(has_label(&released) && !released.annotations().contains_key(PENDING_ANNOTATION));
 
+    // Flux looks for drift with a server-side dry run.
+    let mut compared = render(&map, &new);
+    let applier = with_manager(&map, "Apply", &fields).metadata.managed_fields;
+    compared.managed_fields_mut().extend(applier.into_iter().flatten());
+    let mut result = map.clone();
+    admit(&mut result, compared, Arrival::Pending);
+    assert_eq!(
+        (result.labels(), result.annotations()),
+        (map.labels(), map.annotations())
+    );
+
+    upgrade(&mut map, &old);
+    assert!(!is_pending(&map) && has_label(&map));
     let mut of_helm_4 = with_manager(&adopted(&old), "Apply", &fields);
+    assert!(!helm::lacks_signal(&of_helm_4.metadata));
     upgrade(&mut of_helm_4, &new);
-    assert!(is_pending(&of_helm_4) && has_annotation(&of_helm_4));
+    assert!(is_pending(&of_helm_4) && has_label(&of_helm_4));
 }
 
 #[test]
-fn file_of_a_mebibyte_cannot_be_pending_but_is_kept_and_recorded() {
-    let lines: Vec<_> = (0..14_500_u32)
-        .map(|line| Digest::of(&line.to_le_bytes()).to_string())
-        .collect();
-    let text = lines.join("\n");
-    let (old, new) = (files(&[("a", &text)]), files(&[("a", &format!("new\n{text}"))]));
-    let (_, stored) = apply(&mut adopted(&old), &new, Arrival::Pending).expect("a deploy");
-    assert_eq!(stored, Stored::Partly);
+fn only_the_tested_tools_are_deployers() {
+    let deployers = "kubectl kubectl-client-side-apply helm helm3 helm_v3 helm.exe helm-controller argocd-controller";
+    assert!(deployers.split(' ').all(is_deployer));
+    let others = "kubectl-replace kubectl-edit Terraform kapp pulumi-kubernetes helm-operator OpenAPI-Generator ";
+    assert!(!others.split(' ').any(is_deployer));
+}
+
+/// Returns nearly a mebibyte of lines that cannot be compressed much.
+fn large_text(first: u32) -> String {
+    let lines = (first..first + 14_500).map(|line| Digest::of(&line.to_le_bytes()).to_string());
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn edit_of_a_large_file_can_be_pending_and_is_merged_by_line() {
+    let text = large_text(0);
+    let old = files(&[("a", &text)]);
+    let mut map = adopted(&old);
+    let new = files(&[("a", &format!("new\n{text}"))]);
+    let (_, stored) = apply(&mut map, &new, Arrival::Pending).expect("a deploy");
+    assert_eq!(stored, Stored::Everything);
 
     let mut map = adopted(&old);
     apply(&mut map, &new, Arrival::AtOnce);
+    project(&mut map, &files(&[("a", &format!("{text}\nswitch"))]), &old);
+    assert!(content_of(&map) == files(&[("a", &format!("new\n{text}\nswitch"))]));
     project(&mut map, &old, &old);
-    assert!(json!(map.annotations()).to_string().len() < 256 * 1024);
     assert!(content_of(&map).eq(&new), "the deploy was reverted");
-    let record = Deploys::read(&map)
-        .expect("it is readable")
-        .record_for(old)
-        .expect("a record");
-    assert_eq!(record.files["a"].before, Some(Digest::of(text.as_bytes())));
+}
+
+#[test]
+fn large_file_that_is_rewritten_twice_is_kept_and_recorded() {
+    let [old, first, new] = [0, 20_000, 40_000].map(|first| files(&[("a", &large_text(first))]));
+    let mut map = adopted(&old);
+    for manifest in [&first, &new] {
+        apply(&mut map, manifest, Arrival::AtOnce);
+    }
+    let hotfixed = files(&[("a", &format!("hotfix\n{}", large_text(0)))]);
+    for published in [&hotfixed, &old] {
+        project(&mut map, published, published);
+        assert!(content_of(&map).eq(&new), "the deploy was reverted");
+    }
+    assert!(json!(map.annotations()).to_string().len() < 256 * 1024);
+    let mut deploys = Deploys::read(&map).expect("it is readable");
+    let record = deploys.record_for(old).expect("a record");
+    assert_eq!(record.files["a"].before, Some(Digest::of(large_text(0).as_bytes())));
     assert!(record.files["a"].content.iter().eq(new.values()));
+}
+
+#[test]
+fn ignored_edit_uses_only_the_room_that_is_left() {
+    let texts: Vec<_> = (0..6)
+        .map(|file| large_text(file * 1000)[..45 * 1024].to_owned())
+        .collect();
+    let manifest = |first: &str| {
+        let others = ["b", "c", "d", "e"].into_iter().zip(texts.iter().map(String::as_str));
+        files(&others.chain([("a", first)]).collect::<Vec<_>>())
+    };
+    let edited = manifest(&texts[5]);
+    let mut map = mark_client_side(&adopted(&manifest(&texts[4])), &edited);
+    let attempted = with_content(&map, &edited);
+    adoption::record_ignored_changes(&mut map, &attempted);
+    assert!(adoption::ignored_changes(&map.metadata).keys().eq(["a"]));
+    let size: usize = map
+        .annotations()
+        .iter()
+        .map(|(name, text)| name.len() + text.len())
+        .sum();
+    assert!(size < 256 * 1024, "{size}");
 }
 
 #[test]

@@ -41,7 +41,9 @@ impl Restarts<'_> {
     /// replaces the other pods, for which an urgent change has no time, and which a program that reloads is to be spared.
     pub(super) fn should_surge(&self) -> bool {
         let workload = self.workload;
-        let can_surge = self.can_roll() && workload.update_blocker.is_none() && self.values.source == Source::Copies;
+        // Further places would go on replacing pods beside an unready canary.
+        let can_roll = self.can_roll() && workload.update_blocker.is_none() && workload.max_surge <= 1;
+        let can_surge = can_roll && self.values.source == Source::Copies;
         let is_whole = self.serving() >= self.declared_replicas();
         workload.max_unavailable == Some(0) && can_surge && is_whole && !self.observed.is_urgent() && !self.reloads()
     }

@@ -117,7 +117,8 @@ impl Nodes {
             verdict: None,
         };
         let is_new = self.deploy_progress(&request.id) == DeployProgress::Unknown;
-        let withheld = withheld_from_config_maps(&lineage(&self.core.state, &request.namespace));
+        let lineage = lineage(&self.core.state, &request.namespace);
+        let withheld = withheld_from_config_maps(&lineage);
         for (name, file) in request.files.iter().filter(|_| is_new) {
             let name = key_of(&request.config_map, name);
             let key = builders::key(&name);
@@ -126,15 +127,20 @@ impl Nodes {
             if base.unfinished.is_none() && base.value.as_ref().map(to_file) == file.content {
                 continue;
             }
-            if let Some(obstacle) = base.find_obstacle(&key, file.before) {
-                return Err(obstacle);
-            }
             let value = file.content.as_ref().map(|content| match content {
                 FileContent::Text(text) => ConfigValue::from_text(text).expect("a text"),
                 FileContent::Binary(_) => unreachable!("no history has a binary file"),
             });
             let before = file.before;
-            command.changes.insert(key, DeployedValue { before, value });
+            let change = DeployedValue { before, value };
+            let Ok(is_trial) = DeployBase::is_trial(&self.core.state, &lineage, &key, &change);
+            if let Some(obstacle) = base
+                .find_obstacle(&key, before)
+                .filter(|_| request.is_applied || !is_trial)
+            {
+                return Err(obstacle);
+            }
+            command.changes.insert(key, change);
         }
         Ok(Command::PublishDeploy(command))
     }

@@ -6,10 +6,8 @@ mod deploys;
 mod rollout;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Read as _;
 use std::time::Duration;
 
-use base64::Engine as _;
 use confman_api::deploy::{DeployRequest, DeployedFile, FileContent};
 use confman_api::digest::Digest;
 use confman_api::ids::Timestamp;
@@ -54,8 +52,6 @@ pub(super) struct Confman {
     claims: BTreeMap<String, i32>,
     /// When admission is to refresh the copies of each `ConfigMap`.
     refreshes: Vec<(i64, String)>,
-    /// When the operator first saw each `ConfigMap` missing.
-    missing_since: BTreeMap<String, i64>,
     /// The copies whose pods are to be evicted, since nothing monitors them.
     untested: BTreeSet<String>,
     due_at: i64,
@@ -65,7 +61,7 @@ pub(super) struct Confman {
 
 impl Confman {
     /// Declares what `onboard --adopt` would, and publishes the files in `git`.
-    pub(super) fn new(git: &Git) -> Self {
+    pub(super) fn new(git: &Git, bake: &str) -> Self {
         let workloads = git
             .workloads
             .iter()
@@ -77,7 +73,7 @@ impl Confman {
             names.map(|name| json!({"configMapName": name, "folder": name, "format": "keys", "acceptDeploys": true}));
         let owner = json!({"metadata": {"name": "shop", "namespace": "apps", "uid": "shop"},
             "spec": {"clusterRef": {"name": "demo"}, "path": OWN_PATH, "projections": projections.collect::<Vec<_>>(),
-                "rollout": {"stages": [stage], "bake": "10s"}, "workflow": {"autoUndo": true, "defaultUndoWindow": "1h"}}});
+                "rollout": {"stages": [stage], "bake": bake}, "workflow": {"autoUndo": true, "defaultUndoWindow": "1h"}}});
         let mut owner: ConfigNamespace = serde_json::from_value(owner).expect("a namespace");
         owner.status = Some(ConfigNamespaceStatus {
             rollout: owner.spec.rollout.clone(),
@@ -116,7 +112,6 @@ impl Confman {
             outages: BTreeMap::new(),
             claims: BTreeMap::new(),
             refreshes: Vec::new(),
-            missing_since: BTreeMap::new(),
             untested: BTreeSet::new(),
             due_at: 0,
             seen: (0, 0, 0),
@@ -209,6 +204,19 @@ impl Confman {
         self.take_inventory(kubernetes);
         for held in self.status().held_config_maps.clone() {
             let files = kubernetes.config_maps.get(&held.name).and_then(|map| map.data.as_ref());
+            let mut removed = self.render(&held.name, &BTreeSet::new()).data;
+            removed.retain(|file, _| files.is_some_and(|files| !files.contains_key(file)));
+            for (file, text) in removed {
+                let before = Some(Digest::of(text.as_bytes()));
+                self.nodes.publish_deploy(&DeployRequest {
+                    namespace: path(OWN_PATH),
+                    config_map: held.name.clone(),
+                    id: format!("{:012}", self.nodes.index),
+                    user: None,
+                    files: [(file, DeployedFile { before, content: None })].into(),
+                    is_applied: true,
+                });
+            }
             for (file, text) in files.into_iter().flatten() {
                 if self.nodes.live_text(&held.name, file).as_ref() != Some(text) {
                     self.publish(Publish::Ordinary, &held.name, file, text);
@@ -375,23 +383,12 @@ impl Confman {
     }
 }
 
-/// Describes `map` in one line: its name, its edited settings, its deploy, and a digest of all its fields.
+/// Describes `map` in one line: its name, its edited settings and its deploy.
 fn summarise(map: &ConfigMap) -> String {
-    let mut whole = map.clone();
-    // The compressed form depends on a library, and the version of the format is the same in every write.
-    if let Some(text) = whole.annotations_mut().get_mut("confman.io/deploys") {
-        let compressed = base64::engine::general_purpose::STANDARD.decode(&text).expect("base64");
-        text.clear();
-        let mut decoder = flate2::read::GzDecoder::new(compressed.as_slice());
-        decoder.read_to_string(text).expect("gzip");
-        *text = text.replacen(r#""version":1,"#, "", 1);
-    }
-    whole.annotations_mut().remove("confman.io/original-metadata");
     let name = map.name_any();
     let mut edited = super::application::read(std::slice::from_ref(&name), &[(name.clone(), map.clone())].into());
     let edited = edited.get_or_insert_default();
     edited.retain(|_, value| !["0", "1", "v0", "off"].contains(&value.as_str()));
     let state = adoption::deploy_status(&map.metadata).map(|status| status.state);
-    let digest = Digest::of(json!(whole).to_string().as_bytes()).hex();
-    format!("{name} {edited:?} {state:?} {digest:.8}").replace('"', "")
+    format!("{name} {edited:?} {state:?}").replace('"', "")
 }

@@ -1,6 +1,6 @@
 //! A Deployment with its controller, its `ReplicaSet`s and its disruption budget.
 
-use confman_crds::ROLLOUT_OPT_IN_ANNOTATION;
+use confman_crds::{ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
@@ -53,9 +53,16 @@ impl Deployment {
         self.generation += i64::from(self.spec != before);
     }
 
-    /// Does what `kubectl rollout undo` does.
+    /// Does what `kubectl rollout undo` does, with the revision that admission names if the operator has added some.
     pub(super) fn undo(&mut self) {
-        if let Some([previous, _]) = self.sets.last_chunk::<2>().cloned() {
+        let without_restart = |template: &Template| {
+            let mut template = template.clone();
+            template.annotations.remove(ROLLOUT_RESTART_ANNOTATION);
+            template
+        };
+        let current = without_restart(&self.spec.template);
+        let previous = self.sets.iter().rfind(|set| without_restart(&set.template) != current);
+        if let Some(previous) = previous.cloned() {
             self.edit(|spec| spec.template = previous.template);
         }
     }

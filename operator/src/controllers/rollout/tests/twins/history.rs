@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use confman_crds::PAUSED_ANNOTATION;
+use confman_translate::config_map::deploys::PENDING_ANNOTATION;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -19,8 +20,9 @@ use super::twin::{Deployer, Twin};
 use crate::controllers::rollout::tests::nodes::Publish;
 
 /// How long nothing must change for the twins to count as settled, without and with a change in progress.
-const QUIET_SECONDS: [usize; 2] = [25, 140];
-const MAX_WAIT_SECONDS: usize = 600;
+const QUIET_SECONDS: [usize; 2] = [25, 160];
+const BUSY_STATES: [&str; 4] = ["Pending", "RollingOut", "Baking", "Blocked"];
+const MAX_WAIT_SECONDS: usize = 900;
 
 pub(super) struct History {
     adopted: Twin,
@@ -79,7 +81,7 @@ impl History {
             switch_request: None,
             last_value: 0,
         };
-        let confman = Confman::new(&history.git);
+        let confman = Confman::new(&history.git, if has("long-bake") { "10m" } else { "10s" });
         history.both(|twin| twin.kubernetes.now = confman.now());
         history.deploy("maps-first", 0);
         history.wait(4);
@@ -118,6 +120,7 @@ impl History {
         let fresh = self.last_value.to_string();
         let pods = oracle::describe(&self.adopted);
         self.confman().note(format!("* {} ({pods})", words.join(" ")));
+        self.expected.changes += usize::from(matches!(words, ["deploy" | "hotfix" | "switch", ..]));
         if self.git.edit(words, &fresh) || self.edit_objects(words, &fresh) || self.use_confman(words, &fresh) {
             return;
         }
@@ -130,6 +133,10 @@ impl History {
             ["wait", seconds] => self.wait(number(seconds)),
             ["until", state] => {
                 self.wait_until(|history| history.confman_state().contains(state));
+            }
+            ["within", seconds] => {
+                self.wait(number(seconds));
+                oracle::judge(&self.adopted, &self.plain, &mut self.expected);
             }
             ["settle"] => self.settle(),
             ["check"] => {
@@ -147,6 +154,10 @@ impl History {
             ["edit", line] => self.edit_line("kubectl-edit", line, fresh),
             ["edit-typo"] => self.edit_line("kubectl-edit", "c", TYPO),
             ["get-and-replace", line] => self.edit_line("kubectl-replace", line, fresh),
+            ["get-and-apply", line] => self.edit_line("kubectl-client-side-apply", line, fresh),
+            ["discard"] => self.edit_config_map("kubectl-annotate", |map| {
+                map.annotations_mut().remove(PENDING_ANNOTATION);
+            }),
             ["patch", value] => self.edit_config_map("kubectl-patch", |map| {
                 map.data
                     .get_or_insert_default()
@@ -277,8 +288,8 @@ impl History {
             let now = (events, [&history.adopted, &history.plain].map(oracle::describe));
             quiet_seconds = if now == last { quiet_seconds + 1 } else { 0 };
             last = now;
-            let is_busy = || ["Pending", "RollingOut", "Baking"].map(|word| history.confman_state().contains(word));
-            quiet_seconds == QUIET_SECONDS[1] || (quiet_seconds == QUIET_SECONDS[0] && is_busy() == [false; 3])
+            let is_busy = || BUSY_STATES.iter().any(|word| history.confman_state().contains(word));
+            quiet_seconds == QUIET_SECONDS[1] || (quiet_seconds == QUIET_SECONDS[0] && !is_busy())
         });
     }
 }

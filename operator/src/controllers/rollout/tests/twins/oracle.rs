@@ -9,6 +9,7 @@ use super::twin::Twin;
 
 /// Shorter gaps in service happen in plain Kubernetes too, at other moments.
 const MAX_EXTRA_DOWNTIME_SECONDS: usize = 7;
+const RESTART_SECONDS: usize = 3;
 
 /// A way in which the application is worse off than its plain twin, or lacks what Confman has promised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,6 +34,8 @@ pub(super) enum Fault {
 /// What was published through Confman, and the faults so far.
 #[derive(Default)]
 pub(super) struct Expectations {
+    /// How often someone has asked for other values.
+    pub changes: usize,
     pub hotfix: Option<String>,
     /// The setting that is switched on.
     pub switch: Option<&'static str>,
@@ -58,7 +61,10 @@ fn read_now(twin: &Twin, template: &Template) -> Option<Settings> {
 
 pub(super) fn judge(adopted: &Twin, plain: &Twin, expected: &mut Expectations) {
     expected.report_if(adopted.failures > plain.failures, Fault::CommandFailed);
-    let allowed_downtime = plain.seconds_without_ready_pod + MAX_EXTRA_DOWNTIME_SECONDS;
+    // Under `Recreate`, `onboard` turns restarts on only if asked. The plain twin's pods do not get those changes.
+    let is_recreate = plain.kubernetes.deployments.values().any(|it| it.spec.is_recreate);
+    let restarts = if is_recreate { expected.changes } else { 0 };
+    let allowed_downtime = plain.seconds_without_ready_pod + MAX_EXTRA_DOWNTIME_SECONDS.max(restarts * RESTART_SECONDS);
     expected.report_if(adopted.seconds_without_ready_pod > allowed_downtime, Fault::Downtime);
     let mut extra = adopted.kubernetes.config_maps.keys();
     let has_unused_copy =

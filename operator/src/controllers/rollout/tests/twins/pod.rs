@@ -115,6 +115,7 @@ impl Pod {
         pod["metadata"] = json!({"name": self.name, "uid": self.uid, "creationTimestamp": at(self.created_at),
             "annotations": self.template.annotations, "labels": {"pod-template-hash": self.hash},
             "ownerReferences": [owner]});
+        pod["spec"]["nodeName"] = json!("node");
         let (state, changed_at) = match self.container {
             Container::Creating => (json!({"waiting": {"reason": "ContainerCreating"}}), self.created_at),
             Container::BackingOff => (json!({"waiting": {"reason": "CrashLoopBackOff"}}), self.created_at),

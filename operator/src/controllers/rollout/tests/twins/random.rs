@@ -26,7 +26,8 @@ const PIPELINE_EPISODES: [(u32, &str); 19] = [
     (2, "down PART; REPAIR; major; DEPLOY; PAUSE; up PART"),
     (2, "back-up; REPAIR; EDIT; deploy; PAUSE; restore; PAUSE; recover"),
 ];
-const MANUAL_EPISODES: [(u32, &str); 8] = [
+const MANUAL_EPISODES: [(u32, &str); 9] = [
+    (2, "get-and-apply b"),
     (4, "edit b"),
     (2, "patch v7"),
     (2, "patch v0"),

@@ -95,6 +95,9 @@ impl Twin {
             Deployer::Helm3 => {
                 let marks = ["name", "namespace"].map(|it| (format!("meta.helm.sh/release-{it}"), "apps".to_owned()));
                 manifest.annotations_mut().extend(marks);
+                manifest
+                    .labels_mut()
+                    .insert("helm.sh/chart".to_owned(), "shop-1".to_owned());
                 ("helm", self.release.insert(name, manifest.clone()))
             }
         };
@@ -116,8 +119,13 @@ impl Twin {
         if manager == "kubectl-edit" && edited == *stored {
             return;
         }
-        if manager == "kubectl-replace" && edited.annotations().contains_key(LAST_APPLIED_ANNOTATION) {
+        let has_last_applied = edited.annotations_mut().remove(LAST_APPLIED_ANNOTATION).is_some();
+        if manager == "kubectl-client-side-apply" || (manager == "kubectl-replace" && has_last_applied) {
             note_last_applied(&mut edited);
+        } else if let Some(text) = stored.annotations().get(LAST_APPLIED_ANNOTATION) {
+            edited
+                .annotations_mut()
+                .insert(LAST_APPLIED_ANNOTATION.to_owned(), text.clone());
         }
         self.send(edited, manager, None);
     }
@@ -134,6 +142,7 @@ impl Twin {
 }
 
 fn note_last_applied(map: &mut ConfigMap) {
-    let text = json!({"metadata": {"name": map.name_any()}, "data": map.data}).to_string();
+    let text =
+        json!({"metadata": {"name": map.name_any(), "annotations": map.annotations()}, "data": map.data}).to_string();
     map.annotations_mut().insert(LAST_APPLIED_ANNOTATION.to_owned(), text);
 }

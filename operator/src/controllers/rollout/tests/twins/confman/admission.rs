@@ -42,6 +42,7 @@ impl Confman {
             attempted: &attempted,
             manager,
             user: "ci",
+            is_dry_run: false,
         };
         let owner = self.owner.clone();
         let owner = if self.is_owner_deleted {

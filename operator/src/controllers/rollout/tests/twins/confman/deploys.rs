@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use confman_api::deploy::{DeployProgress, DeployRequest};
-use confman_api::rollout::RolloutChangeState;
+use confman_api::rollout::RolloutStep;
 use confman_testing::builders::path;
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::deploys::{Deploys, Event, Obstacle};
@@ -14,15 +14,13 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
 use super::Confman;
-use crate::config_map::plan::{ConfigMapWrite, plan_deploys};
-use crate::config_map::{content, hold};
+use crate::config_map::hold;
+use crate::config_map::plan::plan_deploys;
 use crate::controllers::deploy::observe::{Observed, ObservedMap, Store};
 use crate::controllers::deploy::plan::{NodeRequest, Planned, plan};
 use crate::controllers::rollout::tests::nodes::OWN_PATH;
 use crate::controllers::rollout::tests::twins::kubernetes::Kubernetes;
 use crate::controllers::rollout::tests::workloads::at;
-
-const DELETION_GRACE_SECONDS: i64 = 2;
 
 impl Confman {
     pub(super) fn reconcile_deploys(&mut self, kubernetes: &mut Kubernetes) -> Option<Duration> {
@@ -30,13 +28,12 @@ impl Confman {
         let mut delays = Vec::new();
         for (found, planned) in observed.maps.iter().zip(plan(&observed)) {
             delays.extend(planned.requeue(observed.now));
-            self.missing_since.remove(&found.map.name_any());
             if !found.is_left_alone() {
                 self.execute_deploy(kubernetes, found, planned);
             }
         }
         for original in observed.deleted {
-            delays.extend(self.recreate_if_used(kubernetes, original));
+            self.delete_copies_unless_used(kubernetes, &original.name_any());
         }
         delays.into_iter().min()
     }
@@ -79,13 +76,8 @@ impl Confman {
         if !self.is_running("nodes") || hold::is_foreign_to(&self.owner, &map.metadata, &views[0]) {
             return None;
         }
-        let mut changes = state.view.changes.iter();
-        Some(Store {
-            progress: staged.map_or(DeployProgress::Unknown, |id| self.nodes.deploy_progress(id)),
-            permanent: views.iter().map(content::permanent_files).collect(),
-            is_busy: changes.any(|change| change.state != RolloutChangeState::Failed),
-            is_blocked: state.view.blocked.is_some(),
-        })
+        let progress = staged.map_or(DeployProgress::Unknown, |id| self.nodes.deploy_progress(id));
+        Some(Store::new(progress, Some(&state), &views))
     }
 
     fn execute_deploy(&mut self, kubernetes: &mut Kubernetes, found: &ObservedMap, planned: Planned) {
@@ -100,8 +92,9 @@ impl Confman {
         for copy in &copies {
             self.write_deploy_copy(kubernetes, &name, &copy.name_any());
         }
-        copies.sort_by_key(|copy| (copy.creation_timestamp(), copy.name_any()));
-        copies.pop();
+        if let Some(pending) = deploys.pending() {
+            self.write_deploy_copy(kubernetes, &name, &pending.copy_name(&name));
+        }
         for copy in copies {
             if deploys.pending().is_none() && copy.creation_timestamp().expect("a time").0 < at(self.now() - 30) {
                 self.delete_unless_used(kubernetes, &copy.name_any());
@@ -128,7 +121,13 @@ impl Confman {
 
     fn ask_nodes(&mut self, name: &str, request: NodeRequest, deploys: &mut Deploys) {
         match request {
-            NodeRequest::Withdraw(id) => {
+            NodeRequest::EndBake(revision) => {
+                let result = self
+                    .nodes
+                    .move_rollout(revision, RolloutStep::Finish { results: Vec::new() });
+                self.note(format!("end the bake: {result:?}"));
+            }
+            NodeRequest::Withdraw(id, _) => {
                 let result = self.nodes.withdraw_deploy(&id);
                 self.note(format!("withdraw {id}: {result:?}"));
                 if result.is_ok() {
@@ -139,8 +138,9 @@ impl Confman {
                 let obstacle = self.publish_deploy(&record.into_request(path(OWN_PATH), name.to_owned()));
                 deploys.on(obstacle.map_or(Event::Recorded, Event::RecordDelayed));
             }
-            NodeRequest::Stage(pending) => {
-                let obstacle = self.publish_deploy(&deploys.to_request(&pending, path(OWN_PATH), name.to_owned()));
+            NodeRequest::Stage(pending, temporary) => {
+                let request = deploys.to_request(&pending, temporary, path(OWN_PATH), name.to_owned());
+                let obstacle = self.publish_deploy(&request);
                 deploys.on(obstacle.map_or(Event::Published, Event::Delayed));
             }
         }
@@ -153,20 +153,11 @@ impl Confman {
         Obstacle::of(verdict)
     }
 
-    fn recreate_if_used(&mut self, kubernetes: &mut Kubernetes, original: ConfigMap) -> Option<Duration> {
-        let (name, now) = (original.name_any(), self.now());
-        if Users::of(&name, &kubernetes.users()).is_empty() {
-            for copy in kubernetes.config_maps.keys().cloned().collect::<Vec<_>>() {
-                if CopyKind::Deploy.is_copy(&name, &copy) {
-                    self.delete_unless_used(kubernetes, &copy);
-                }
+    fn delete_copies_unless_used(&mut self, kubernetes: &mut Kubernetes, name: &str) {
+        for copy in kubernetes.config_maps.keys().cloned().collect::<Vec<_>>() {
+            if CopyKind::Deploy.is_copy(name, &copy) && Users::of(name, &kubernetes.users()).is_empty() {
+                self.delete_unless_used(kubernetes, &copy);
             }
-            return None;
         }
-        if now < *self.missing_since.entry(name).or_insert(now) + DELETION_GRACE_SECONDS {
-            return Some(Duration::from_secs(1));
-        }
-        self.write(kubernetes, ConfigMapWrite::Create(Box::new(original)));
-        None
     }
 }
