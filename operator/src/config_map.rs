@@ -106,7 +106,7 @@ pub(crate) async fn write(
 ) -> Result<Option<ConfigMap>, Error> {
     let reverts_edit = matches!(
         write,
-        ConfigMapWrite::Replace { reverts_edit: true, .. } | ConfigMapWrite::Recreate(_)
+        ConfigMapWrite::Store { reverts_edit: true, .. } | ConfigMapWrite::Recreate(_)
     );
     let written = Box::pin(writer_for(object, context).write(write)).await;
     let stored = written.map_err(Error::kubernetes("write a ConfigMap"))?;

@@ -28,8 +28,8 @@ use crate::reason::{Cause, Reason};
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum ConfigMapWrite {
     UpToDate,
-    Create(Box<ConfigMap>),
-    Replace {
+    /// Replace `map` if it has a resource version, and otherwise create it.
+    Store {
         map: Box<ConfigMap>,
         /// Whether this reverts a manual edit, rather than delivering new values.
         reverts_edit: bool,
@@ -39,22 +39,18 @@ pub(crate) enum ConfigMapWrite {
 }
 
 impl ConfigMapWrite {
-    /// Replaces `map` if it was read, and otherwise creates it.
+    /// A write that reverts no edit.
     pub(crate) fn store(map: ConfigMap) -> Self {
-        let map = Box::new(map);
-        match map.metadata.resource_version {
-            Some(_) => Self::Replace {
-                map,
-                reverts_edit: false,
-            },
-            None => Self::Create(map),
+        Self::Store {
+            map: Box::new(map),
+            reverts_edit: false,
         }
     }
 
     pub(crate) fn into_map(self) -> Option<ConfigMap> {
         match self {
             Self::UpToDate => None,
-            Self::Create(map) | Self::Replace { map, .. } | Self::Recreate(map) => Some(*map),
+            Self::Store { map, .. } | Self::Recreate(map) => Some(*map),
         }
     }
 }
@@ -136,7 +132,7 @@ pub(crate) fn plan_write(
     fill_with_files(&mut desired, owner, &standing, files)?;
     let Some(existing) = existing else {
         desired.annotations_mut().extend([revision]);
-        return Ok(ConfigMapWrite::Create(Box::new(desired)));
+        return Ok(ConfigMapWrite::store(desired));
     };
     check_claim(name, &standing.claim)?;
     match check_not_held_or_paused(owner, existing, &standing, files) {
@@ -145,10 +141,7 @@ pub(crate) fn plan_write(
             let mut resumed = existing.clone();
             hold::record_origin(&mut resumed, owner, files);
             resumed.annotations_mut().extend([revision]);
-            return Ok(ConfigMapWrite::Replace {
-                map: Box::new(resumed),
-                reverts_edit: false,
-            });
+            return Ok(ConfigMapWrite::store(resumed));
         }
         result => result?,
     }
@@ -188,7 +181,7 @@ pub(crate) fn plan_write(
         };
         return Ok(ConfigMapWrite::Recreate(Box::new(desired)));
     }
-    Ok(ConfigMapWrite::Replace {
+    Ok(ConfigMapWrite::Store {
         map: Box::new(desired),
         reverts_edit,
     })
@@ -300,7 +293,10 @@ mod tests {
 
     fn projected(index: u64, value: &str) -> ConfigMap {
         match plan_write(&owner("payments"), "shop", &files(index, value), None) {
-            Ok(ConfigMapWrite::Create(map)) => *map,
+            Ok(ConfigMapWrite::Store {
+                map,
+                reverts_edit: false,
+            }) => *map,
             other => unreachable!("it is new: {other:?}"),
         }
     }
@@ -334,7 +330,7 @@ mod tests {
         let mut present = projected(7, "blue");
         present.labels_mut().insert("team".to_owned(), "payments".to_owned());
         present.metadata.resource_version = Some("12".to_owned());
-        let Ok(ConfigMapWrite::Replace {
+        let Ok(ConfigMapWrite::Store {
             map,
             reverts_edit: false,
         }) = replan(&files(9, "red"), &present)
@@ -354,7 +350,7 @@ mod tests {
             .get_or_insert_default()
             .insert("mine".to_owned(), "1".to_owned());
         assert!(
-            matches!(replan(&files(7, "blue"), &more), Ok(ConfigMapWrite::Replace { map, reverts_edit: true }) if map.data == projected(7, "blue").data)
+            matches!(replan(&files(7, "blue"), &more), Ok(ConfigMapWrite::Store { map, reverts_edit: true }) if map.data == projected(7, "blue").data)
         );
         let mut frozen = projected(7, "blue");
         frozen.immutable = Some(true);
@@ -369,7 +365,7 @@ mod tests {
         owner.spec.deletion_policy = Some(DeletionPolicy::Delete);
         let written = plan_write(&owner, "shop", &files(7, "blue"), Some(&projected(7, "blue")));
         assert!(
-            matches!(&written, Ok(ConfigMapWrite::Replace { map, reverts_edit: false }) if map.owner_references().len() == 1),
+            matches!(&written, Ok(ConfigMapWrite::Store { map, reverts_edit: false }) if map.owner_references().len() == 1),
             "{written:?}"
         );
     }
@@ -402,7 +398,7 @@ mod tests {
         stripped.annotations_mut().clear();
         assert!(matches!(
             replan(&files(7, "blue"), &stripped),
-            Ok(ConfigMapWrite::Replace { .. })
+            Ok(ConfigMapWrite::Store { .. })
         ));
     }
 
@@ -420,7 +416,7 @@ mod tests {
         }
         let mut map = deployed(&json!({ADOPT_ANNOTATION: "payments"}));
         assert_eq!(refusal("red", &map), Some(Reason::AdoptionPending));
-        let Ok(ConfigMapWrite::Replace {
+        let Ok(ConfigMapWrite::Store {
             map: mut adopted,
             reverts_edit: false,
         }) = replan(&files(7, "blue"), &map)
@@ -444,7 +440,7 @@ mod tests {
         owner.spec.deletion_policy = Some(DeletionPolicy::Delete);
         owner.status.get_or_insert_default().adopted_config_maps = vec!["shop".to_owned()];
         let planned = plan_write(&owner, "shop", &files(7, "red"), Some(&deployed(&json!({}))));
-        let Ok(ConfigMapWrite::Replace { mut map, .. }) = planned else {
+        let Ok(ConfigMapWrite::Store { mut map, .. }) = planned else {
             unreachable!("it stays adopted")
         };
         adopted::date_repair(&mut map, jiff::Timestamp::MAX);
@@ -463,7 +459,7 @@ mod tests {
 
     fn rewritten(owner: &ConfigNamespace, files: &Projection, map: &ConfigMap) -> Result<ConfigMap, Reason> {
         let write = plan_write(owner, "shop", files, Some(map)).map_err(|cause| cause.reason)?;
-        let ConfigMapWrite::Replace { map, .. } = write else {
+        let ConfigMapWrite::Store { map, .. } = write else {
             unreachable!("it needs an update: {write:?}")
         };
         Ok(*map)

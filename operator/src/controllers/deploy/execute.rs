@@ -185,7 +185,7 @@ pub(super) async fn recreate_if_used(owner: &DeployOwner<'_>, original: &ConfigM
             return Ok(());
         }
     }
-    let write = ConfigMapWrite::Create(Box::new(original.clone()));
+    let write = ConfigMapWrite::store(original.clone());
     config_map::write(owner.object, write, owner.context).await.map(drop)
 }
 

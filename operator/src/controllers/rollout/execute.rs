@@ -134,9 +134,7 @@ async fn write_config_map(
 ) -> Result<bool, Error> {
     let name = match &write {
         ConfigMapWrite::UpToDate => return Ok(false),
-        ConfigMapWrite::Create(map) | ConfigMapWrite::Replace { map, .. } | ConfigMapWrite::Recreate(map) => {
-            map.name_any()
-        }
+        ConfigMapWrite::Store { map, .. } | ConfigMapWrite::Recreate(map) => map.name_any(),
     };
     let Err(error) = config_map::write(owner.object, write, owner.context).await else {
         return Ok(true);

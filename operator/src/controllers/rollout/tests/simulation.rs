@@ -332,11 +332,7 @@ impl World {
         match step {
             Step::DeleteCopy(name) => return self.config_maps.remove(&name).is_some(),
             Step::Write(ConfigMapWrite::UpToDate) => return false,
-            Step::Write(
-                ConfigMapWrite::Create(mut map)
-                | ConfigMapWrite::Replace { mut map, .. }
-                | ConfigMapWrite::Recreate(mut map),
-            ) => {
+            Step::Write(ConfigMapWrite::Store { mut map, .. } | ConfigMapWrite::Recreate(mut map)) => {
                 date_repair(&mut map, at(now));
                 self.note(&format!("> write {} {:?}", map.name_any(), map.data));
                 self.config_maps.insert(map.name_any(), *map);

@@ -346,9 +346,7 @@ impl World {
             writes += 1;
             match step {
                 Step::Write(ConfigMapWrite::UpToDate) | Step::Move(_) | Step::Evict { .. } | Step::DeleteCopy(_) => {}
-                Step::Write(
-                    ConfigMapWrite::Create(map) | ConfigMapWrite::Replace { map, .. } | ConfigMapWrite::Recreate(map),
-                ) => {
+                Step::Write(ConfigMapWrite::Store { map, .. } | ConfigMapWrite::Recreate(map)) => {
                     self.config_maps.insert(map.name_any(), *map);
                 }
                 Step::Restart {
