@@ -13,10 +13,10 @@ use confman_crds::{
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::rollout::resolve_stages;
 use confman_translate::text::truncate;
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use confman_translate::workload::resource;
 use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
-use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
+use kube::api::{DeleteParams, DynamicObject, Patch, PatchParams, Preconditions};
+use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
 use super::model::facts::Step;
@@ -256,26 +256,16 @@ pub(super) async fn set_restart_annotation(
     restart: &str,
     context: &Context,
 ) -> kube::Result<()> {
+    // The planner evicts its pods instead.
+    if workload.kind == WorkloadKind::Rollout {
+        return Ok(());
+    }
     let restart = Some(restart).filter(|restart| !restart.is_empty());
     let template = json!({"metadata": {"annotations": {ROLLOUT_RESTART_ANNOTATION: restart}}});
     let patch = Patch::Merge(json!({"metadata": {"uid": uid}, "spec": {"template": template}}));
-    let (name, params) = (&workload.name, PatchParams::apply(RESTART_FIELD_MANAGER));
-    match workload.kind {
-        WorkloadKind::Deployment => {
-            let api = context.namespaced_api::<Deployment>(namespace);
-            api.patch_metadata(name, &params, &patch).await.map(drop)
-        }
-        WorkloadKind::StatefulSet => {
-            let api = context.namespaced_api::<StatefulSet>(namespace);
-            api.patch_metadata(name, &params, &patch).await.map(drop)
-        }
-        // The planner evicts its pods instead.
-        WorkloadKind::Rollout => Ok(()),
-        WorkloadKind::DaemonSet => {
-            let api = context.namespaced_api::<DaemonSet>(namespace);
-            api.patch_metadata(name, &params, &patch).await.map(drop)
-        }
-    }
+    let params = PatchParams::apply(RESTART_FIELD_MANAGER);
+    let api = Api::<DynamicObject>::namespaced_with(context.client.clone(), namespace, &resource(workload.kind));
+    api.patch_metadata(&workload.name, &params, &patch).await.map(drop)
 }
 
 pub(super) async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context) -> kube::Result<()> {
