@@ -9,7 +9,7 @@ pub mod conditions;
 pub mod connect;
 pub mod context;
 pub mod debug;
-pub(crate) mod eviction;
+pub(crate) mod deletion;
 pub mod guards;
 pub(crate) mod kube_config;
 pub mod lease;

@@ -7,12 +7,13 @@ mod labels;
 use confman_translate::adoption;
 use confman_translate::config_map::copies::CopyKind;
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::{DeleteParams, PostParams, Preconditions};
+use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt as _};
 
 use super::adopted;
 use super::plan::ConfigMapWrite;
 use crate::names::FIELD_MANAGER;
+use crate::runtime::deletion;
 
 /// For one Kubernetes namespace.
 pub(crate) struct Writer {
@@ -79,14 +80,7 @@ impl Writer {
 
     /// Deletes the `ConfigMap` `name`, with `uid` as a precondition if given. Succeeds if it does not exist.
     pub(crate) async fn delete(&self, name: &str, uid: Option<String>) -> kube::Result<()> {
-        let params = DeleteParams {
-            preconditions: uid.map(|uid| Preconditions {
-                uid: Some(uid),
-                resource_version: None,
-            }),
-            ..DeleteParams::default()
-        };
-        match self.api.delete(name, &params).await {
+        match self.api.delete(name, &deletion::with_uid(uid)).await {
             Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
             result => result.map(drop),
         }

@@ -22,7 +22,7 @@ use crate::config_map::writer::Writer;
 use crate::error::{Error, is_forbidden, with_causes};
 use crate::rollout_phase::has_rollouts;
 use crate::runtime::context::Context;
-use crate::runtime::eviction;
+use crate::runtime::deletion;
 
 /// What one sweep leaves for the next.
 #[derive(Default)]
@@ -130,7 +130,7 @@ async fn release_copies(namespace: &str, untested: &mut BTreeSet<String>, contex
     }
     let canaries: Vec<_> = pods.iter().filter(|pod| is_canary(pod, untested)).collect();
     for pod in next_to_evict(&canaries, &pods) {
-        let evicted = eviction::evict(&pod_api, &pod.name_any(), &pod.uid().unwrap_or_default()).await;
+        let evicted = deletion::evict(&pod_api, &pod.name_any(), &pod.uid().unwrap_or_default()).await;
         results.push(evicted.map_err(Error::kubernetes("evict a pod")));
     }
     results.into_iter().collect::<Result<(), _>>()?;

@@ -26,6 +26,7 @@ use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::node_client::clients::CA_ENTRY;
 use crate::reason::Reason;
 use crate::runtime::context::Context;
+use crate::runtime::deletion;
 use crate::secret;
 use crate::uid_map::Forget as _;
 
@@ -247,7 +248,7 @@ impl ClusterSecrets {
     }
 
     async fn delete(&self, name: &str) -> Result<(), Error> {
-        change::ignore_already_deleted(self.api.delete(name, &DeleteParams::default()).await.map(drop))
+        deletion::delete(&self.api, name, DeleteParams::default(), change::DELETE_ACTION).await
     }
 
     /// Records on the CA Secret which cluster it belongs to, and whether that is recovered from a surviving volume.

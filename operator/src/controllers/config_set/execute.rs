@@ -4,13 +4,14 @@ use confman_api::client::OperatorClient;
 use confman_api::ids::RequestId;
 use confman_api::internal::{Outcome, RequestState, WithdrawCause, WithdrawRequest};
 use confman_crds::{CONFIG_SET_LABEL, PublishRequest};
-use kube::api::{DeleteParams, PostParams, Preconditions};
+use kube::api::PostParams;
 use kube::{Api, Resource as _, ResourceExt as _};
 
 use super::model::{EditState, Observed, Plan, RequestRef};
 use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::Context;
+use crate::runtime::deletion;
 
 /// Executes `plan`. Returns the keys of any requests that were published before they could be withdrawn.
 pub(super) async fn execute(
@@ -67,13 +68,6 @@ async fn withdraw(request_ref: &RequestRef, client: &OperatorClient) -> Result<O
 }
 
 async fn delete(api: &Api<PublishRequest>, request_ref: &RequestRef) -> Result<(), Error> {
-    let params = DeleteParams::default().preconditions(Preconditions {
-        uid: Some(request_ref.uid.clone()),
-        resource_version: None,
-    });
-    match api.delete(&request_ref.name, &params).await {
-        Ok(_) => Ok(()),
-        Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => Ok(()),
-        Err(error) => Err(Error::kubernetes("delete a PublishRequest")(error)),
-    }
+    let params = deletion::with_uid(Some(request_ref.uid.clone()));
+    deletion::delete(api, &request_ref.name, params, "delete a PublishRequest").await
 }

@@ -5,11 +5,11 @@ use confman_api::internal::PublishRequestView;
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::config_set::build_request;
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, Preconditions};
 
 use crate::error::Error;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::context::Context;
+use crate::runtime::deletion;
 
 /// Whether an erasure, rather than retention, has removed a value of the request.
 pub(super) fn has_erased_value(view: &PublishRequestView) -> bool {
@@ -66,16 +66,10 @@ pub(super) async fn delete_or_postpone(
     if set.is_some_and(|set| is_needed_by(&set, summary, is_in_spec)) {
         return Ok(true);
     }
-    let params = DeleteParams::default().preconditions(Preconditions {
-        uid: summary.uid(),
-        resource_version: None,
-    });
+    let params = deletion::with_uid(summary.uid());
     let api = context.namespaced_api::<PublishRequest>(&namespace);
-    match api.delete(&summary.name_any(), &params).await {
-        Ok(_) => Ok(false),
-        Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => Ok(false),
-        Err(error) => Err(Error::kubernetes("delete an erased PublishRequest")(error)),
-    }
+    deletion::delete(&api, &summary.name_any(), params, "delete an erased PublishRequest").await?;
+    Ok(false)
 }
 
 /// Whether `set` still needs the object of `request`. The set would create the request again until its own status has

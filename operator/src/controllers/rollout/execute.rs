@@ -15,7 +15,7 @@ use confman_translate::rollout::resolve_stages;
 use confman_translate::text::truncate;
 use confman_translate::workload::resource;
 use k8s_openapi::api::core::v1::Pod;
-use kube::api::{DeleteParams, DynamicObject, Patch, PatchParams, Preconditions};
+use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
@@ -30,7 +30,7 @@ use crate::config_map::plan::ConfigMapWrite;
 use crate::error::{Error, is_rbac_denial};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::{Context, EVICT_ROLE, EventSpec, ROLLOUT_ROLE, role_binding_command};
-use crate::runtime::eviction;
+use crate::runtime::deletion;
 
 /// A field manager that owns only the restart annotation.
 const RESTART_FIELD_MANAGER: &str = "confman-rollout";
@@ -161,7 +161,7 @@ fn record_denial(progress: &mut WatchProgress, workload: &WorkloadRef, denial: O
 /// Evicts a pod. Returns a message if its disruption budget, RBAC or a policy does not allow that.
 async fn evict(owner: &RolloutOwner<'_>, name: &str, uid: &str) -> Result<Option<String>, Error> {
     let (context, namespace) = (owner.context, owner.namespace());
-    let refusal = match eviction::evict(&context.namespaced_api::<Pod>(&namespace), name, uid).await {
+    let refusal = match deletion::evict(&context.namespaced_api::<Pod>(&namespace), name, uid).await {
         Ok(()) => return Ok(None),
         Err(kube::Error::Api(refusal)) => refusal,
         Err(error) => return Err(Error::kubernetes("evict a pod")(error)),
@@ -269,12 +269,8 @@ pub(super) async fn set_restart_annotation(
 }
 
 pub(super) async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context) -> kube::Result<()> {
-    let params = DeleteParams::default().preconditions(Preconditions {
-        uid: Some(uid),
-        resource_version: None,
-    });
     let api = context.namespaced_api::<Pod>(namespace);
-    api.delete(name, &params).await.map(drop)
+    api.delete(name, &deletion::with_uid(Some(uid))).await.map(drop)
 }
 
 fn find_request_name(context: &Context, id: &RequestId) -> String {

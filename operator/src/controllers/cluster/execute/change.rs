@@ -1,15 +1,12 @@
 //! Executes one membership, pod or volume operation, and records an Event for most of them.
 
-use std::fmt::Debug;
-
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_api::internal::MemberRole;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::Api;
-use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
-use serde::de::DeserializeOwned;
+use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 
 use crate::controllers::cluster::members::Membership;
@@ -18,7 +15,9 @@ use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::reason::Reason;
 use crate::runtime::context::{Context, EventSpec};
+use crate::runtime::deletion::{delete, with_uid};
 
+pub(super) const DELETE_ACTION: &str = "delete an object of the cluster";
 /// Part of the API server's error for a claim whose storage class does not allow expansion.
 const EXPANSION_UNSUPPORTED_MESSAGE: &str = "must support resize";
 
@@ -55,7 +54,7 @@ pub(crate) async fn execute(
             transferred.map(|_| ("LeaderMoved", pod, "has transferred leadership"))
         }
         Operation::ReplacePod { pod, uid } => {
-            delete(&pods, pod, Some(uid)).await?;
+            delete(&pods, pod, with_uid(Some(uid.clone())), DELETE_ACTION).await?;
             Some(("PodReplaced", pod, "is replaced to apply the current settings"))
         }
         Operation::RecreateVolume {
@@ -71,8 +70,8 @@ pub(crate) async fn execute(
             }
             // Delete the claim first. Kubernetes then removes it as soon as the pod is gone, and the next pod gets a
             // new claim.
-            delete(&claims, claim, None).await?;
-            delete(&pods, pod, Some(uid)).await?;
+            delete(&claims, claim, DeleteParams::default(), DELETE_ACTION).await?;
+            delete(&pods, pod, with_uid(Some(uid.clone())), DELETE_ACTION).await?;
             let note = "gets an empty volume: it had none, or that of a removed member";
             Some(("VolumeRenewed", pod, note))
         }
@@ -85,7 +84,7 @@ pub(crate) async fn execute(
         }
         Operation::RecreateStatefulSet => {
             let api = context.namespaced_api::<StatefulSet>(&names.namespace);
-            ignore_already_deleted(api.delete(&names.cluster, &DeleteParams::orphan()).await.map(drop))?;
+            delete(&api, &names.cluster, DeleteParams::orphan(), DELETE_ACTION).await?;
             None
         }
     };
@@ -112,23 +111,6 @@ async fn is_confirmed_non_member(node_id: &str, observed: &Observed, client: &Op
         status.role != MemberRole::Leader || status.members.iter().any(|member| member.node_id == node_id)
     };
     leader.get_status().await.is_ok_and(|status| !may_be_member(&status))
-}
-
-/// Deletes the object `name`. If `uid` is given, an object with another UID is left alone.
-async fn delete<K: Clone + DeserializeOwned + Debug>(
-    api: &Api<K>,
-    name: &str,
-    uid: Option<&String>,
-) -> Result<(), Error> {
-    let preconditions = uid.map(|uid| Preconditions {
-        uid: Some(uid.clone()),
-        resource_version: None,
-    });
-    let params = DeleteParams {
-        preconditions,
-        ..DeleteParams::default()
-    };
-    ignore_already_deleted(api.delete(name, &params).await.map(drop))
 }
 
 /// Requests `size` for the claim. Returns the API server's message if it denies the expansion.
@@ -169,15 +151,6 @@ fn expansion_denied_message(claim: &str, denial: &str, observed: &Observed) -> S
     format!(
         "spec.storage.size: {denial}. Let the storage class expand volumes (allowVolumeExpansion: true), or {alternative}"
     )
-}
-
-/// Treats a delete as successful if the object is missing (404) or was replaced by one with another UID (409).
-pub(crate) fn ignore_already_deleted(deleted: kube::Result<()>) -> Result<(), Error> {
-    match deleted {
-        Ok(()) => Ok(()),
-        Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => Ok(()),
-        Err(error) => Err(Error::kubernetes("delete an object of the cluster")(error)),
-    }
 }
 
 #[cfg(test)]
