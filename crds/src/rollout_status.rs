@@ -32,9 +32,10 @@ pub struct Delivery {
 }
 
 /// The state of a change in one workload.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeliveryState {
     /// The workload's stage has not started, or the workload is blocked.
+    #[default]
     Waiting,
     /// The workload's pods are being replaced.
     RollingOut,
@@ -214,7 +215,7 @@ pub struct StageStatus {
 }
 
 /// The progress of one workload in adopting the content of its stage.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadStatus {
     /// Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.

@@ -113,26 +113,7 @@ pub(crate) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
         kind: name.kind,
         name: name.name.clone(),
         state: State::RollingOut,
-        updated: 0,
-        desired: 0,
-        message: None,
-        was_healthy: false,
-        was_updating: false,
-        was_down: false,
-        interruptions: 0,
-        interrupted_at: None,
-        ready_pods: None,
-        crash_loop: None,
-        template: None,
-        unready_since: None,
-        denial: None,
-        stage: None,
-        restart: None,
-        reading_template: None,
-        marks: [].into(),
-        symptoms: None,
-        untested: None,
-        unread_since: None,
+        ..WorkloadStatus::default()
     })
 }
 
