@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::reader_rollout::ReaderProgress;
+use crate::rollout::WorkloadRef;
 use crate::workload_kind::WorkloadKind;
 
 /// Progress of a change in one workload.
@@ -285,6 +286,16 @@ pub struct WorkloadStatus {
     /// Set while no pod has run the changes that were delivered at zero replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub untested: Option<UntestedChanges>,
+}
+
+impl WorkloadStatus {
+    #[doc(hidden)]
+    pub fn reference(&self) -> WorkloadRef {
+        WorkloadRef {
+            kind: self.kind,
+            name: self.name.clone(),
+        }
+    }
 }
 
 /// The crashes and the unready time of the pods that have run a change.

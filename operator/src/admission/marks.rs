@@ -48,7 +48,7 @@ pub(super) async fn on_workload_create(
 
 fn remembered_marks<'a>(owner: &'a ConfigNamespace, workload: &WorkloadRef) -> Option<&'a Marks> {
     let mut statuses = owner.status.as_ref()?.watch_progress.as_ref()?.workloads.iter();
-    let status = statuses.find(|status| status.kind == workload.kind && status.name == workload.name)?;
+    let status = statuses.find(|status| status.reference() == *workload)?;
     let had_opted_in = status.marks.get(ROLLOUT_OPT_IN_ANNOTATION) == Some(&owner.name_any());
     (had_opted_in && lists(owner, workload)).then_some(&status.marks)
 }

@@ -3,7 +3,7 @@
 
 mod reads;
 
-use confman_crds::{CANARY_LABEL, CanaryOffer, WorkloadRef, WorkloadStatus};
+use confman_crds::{CANARY_LABEL, CanaryOffer, WorkloadStatus};
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::pod_template::{self, Reference};
 use confman_translate::workload::owns;
@@ -54,7 +54,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
                 continue;
             };
             let mut patch = redirect(&pod, &references, offer, values);
-            let subject = format!("{} {:?} {}", request.namespace, workload.kind, workload.name);
+            let subject = format!("{} {}", request.namespace, workload.reference());
             if !patch.is_empty()
                 && claims::take(&admission.lookup, &subject, offer)
                     .await
@@ -83,10 +83,7 @@ pub(crate) fn find_offer<'a>(
 ) -> Option<(&'a CanaryOffer, &'a str)> {
     let restart = workload.restart.as_ref()?;
     let offer = restart.offer.as_ref()?;
-    let reference = WorkloadRef {
-        kind: workload.kind,
-        name: workload.name.clone(),
-    };
+    let reference = workload.reference();
     let is_open = offer.expires_at.parse::<Timestamp>().ok()? > now;
     let is_named = offer.pod_names.is_empty() || offer.pod_names.contains(&pod.name_any());
     (is_open && is_named && owns(&reference, &pod.metadata)).then_some((offer, restart.canary_values.as_deref()?))

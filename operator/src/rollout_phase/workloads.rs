@@ -46,5 +46,5 @@ pub(crate) fn is_restarting(workload: &WorkloadStatus) -> bool {
 
 /// Whether `names`, such as `Deployment shop`, include `workload`.
 pub(crate) fn is_among(workload: &WorkloadStatus, names: &[String]) -> bool {
-    names.contains(&format!("{:?} {}", workload.kind, workload.name))
+    names.contains(&workload.reference().to_string())
 }

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_crds::{ConfigNamespace, Projection, WatchProgress, WorkloadRef};
+use confman_crds::{ConfigNamespace, Projection, WatchProgress};
 use confman_translate::config_map::deploys::Deploys;
 use confman_translate::pod_template::Reference;
 use futures::future::{join_all, join3, try_join_all};
@@ -71,10 +71,7 @@ impl Owner {
 
     fn watches(&self, pod: &ObjectMeta) -> bool {
         let mut workloads = self.status.watch_progress.iter().flat_map(|it| &it.workloads);
-        workloads.any(|workload| {
-            let (kind, name) = (workload.kind, workload.name.clone());
-            owns(&WorkloadRef { kind, name }, pod)
-        })
+        workloads.any(|workload| owns(&workload.reference(), pod))
     }
 }
 

@@ -142,7 +142,7 @@ impl ReportBuilder {
     fn add_crash_loops<'a>(&mut self, workloads: impl IntoIterator<Item = &'a WorkloadStatus>, follows_return: bool) {
         let crashes = workloads.into_iter().filter_map(|it| {
             let crash = it.crash_loop.as_ref()?;
-            Some(format!("{:?} {}: {crash}", it.kind, it.name))
+            Some(format!("{}: {crash}", it.reference()))
         });
         let prefix = if follows_return {
             "the earlier values are back, and pods have not recovered yet: "

@@ -153,7 +153,7 @@ async fn write_config_map(
 
 fn record_denial(progress: &mut WatchProgress, workload: &WorkloadRef, denial: Option<String>) {
     let mut statuses = progress.workloads.iter_mut();
-    if let Some(status) = statuses.find(|status| status.kind == workload.kind && status.name == workload.name) {
+    if let Some(status) = statuses.find(|status| status.reference() == *workload) {
         health::record_denial(status, denial);
     }
 }

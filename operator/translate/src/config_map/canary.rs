@@ -104,9 +104,8 @@ fn has_pod_webhook(owner: &ConfigNamespace) -> bool {
 }
 
 fn find_status<'a>(owner: &'a ConfigNamespace, workload: &Workload) -> Option<&'a WorkloadStatus> {
-    let WorkloadRef { kind, name } = workload.reference();
     let mut statuses = progress_of(owner)?.workloads.iter();
-    statuses.find(|status| status.kind == kind && status.name == name)
+    statuses.find(|status| status.reference() == workload.reference())
 }
 
 fn is_restarted(owner: &ConfigNamespace, workload: &Workload) -> bool {

@@ -146,10 +146,7 @@ fn check_connection(
     found: Option<&DynamicObject>,
 ) -> Option<Finding> {
     let progress = object.status.as_ref()?.watch_progress.as_ref()?;
-    let status = progress
-        .workloads
-        .iter()
-        .find(|status| status.kind == workload.kind && status.name == workload.name);
+    let status = progress.workloads.iter().find(|status| status.reference() == *workload);
     let restart = status.and_then(|status| status.restart.as_ref());
     let cause = if let Some((restart, found)) = restart.zip(found)
         && !restart.config_maps.is_empty()

@@ -198,7 +198,7 @@ fn try_finish_rollout(
 /// Records whether the API server denied the restart of `workload`.
 pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef, denial: Option<&str>) {
     let all = status.stages.iter_mut().flat_map(|stage| &mut stage.workloads);
-    for workload_status in all.filter(|it| it.kind == workload.kind && it.name == workload.name) {
+    for workload_status in all.filter(|it| it.reference() == *workload) {
         health::record_denial(workload_status, denial.map(str::to_owned));
     }
 }

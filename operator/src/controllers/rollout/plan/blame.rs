@@ -34,9 +34,8 @@ pub(crate) fn find_failure(
         .filter(|(status, _)| status.state == DeliveryState::Failed);
     let failed = failed.map(|(status, workload)| HealthFailure {
         message: format!(
-            "{:?} {}: {}",
-            status.kind,
-            status.name,
+            "{}: {}",
+            status.reference(),
             status.message.as_deref().unwrap_or_default()
         ),
         other_cause: find_other_cause(status, workload),

@@ -108,7 +108,7 @@ pub(crate) fn grace_period(deadline: Period) -> SignedDuration {
 }
 
 pub(crate) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -> WorkloadStatus {
-    let found = all.iter().find(|it| it.kind == name.kind && it.name == name.name);
+    let found = all.iter().find(|it| it.reference() == *name);
     found.cloned().unwrap_or_else(|| WorkloadStatus {
         kind: name.kind,
         name: name.name.clone(),

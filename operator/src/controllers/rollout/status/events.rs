@@ -34,10 +34,7 @@ pub(crate) fn watch_events(old: &WatchProgress, new: &WatchProgress) -> Vec<Even
             .iter()
             .any(|before| before.name == workload.name && is_returning(before))
         {
-            let note = format!(
-                "returning to the last good values: {:?} {}",
-                workload.kind, workload.name
-            );
+            let note = format!("returning to the last good values: {}", workload.reference());
             events.push(event("StageRestored", note));
         }
     }
