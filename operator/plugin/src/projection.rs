@@ -7,7 +7,6 @@ use confman_api::ids::ConfigKey;
 use confman_crds::{ConfigNamespace, Projection};
 use confman_formats::write::Layout;
 use confman_translate::projection::projection_format;
-use confman_translate::rollout::resolve_stages;
 use confman_validate::projection_layout;
 
 use crate::failure::{Failure, FailureKind};
@@ -33,15 +32,6 @@ pub(crate) fn covers(projection: &Projection, key: &ConfigKey) -> bool {
         .bytes()
         .all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
     is_file_name && (projection.files.is_empty() || projection.files.iter().any(|listed| listed == file))
-}
-
-/// Returns the `ConfigMap` of each stage in order, or the only one.
-pub(crate) fn config_map_names(projection: &Projection) -> Vec<String> {
-    let stages = resolve_stages(0, projection).unwrap_or_default();
-    if stages.is_empty() {
-        return vec![projection.config_map_name.clone()];
-    }
-    stages.into_iter().map(|stage| stage.config_map).collect()
 }
 
 /// Returns the name of the file, member, property or variable for `key`; `None` if `projection` leaves it out.

@@ -185,6 +185,16 @@ pub fn resolve_stages(index: usize, projection: &Projection) -> Result<Vec<Stage
     Ok(stages)
 }
 
+/// Returns the `ConfigMap` of each stage in order, or the only one.
+#[doc(hidden)]
+pub fn config_maps_of(projection: &Projection) -> Vec<String> {
+    let stages = resolve_stages(0, projection).unwrap_or_default();
+    if stages.is_empty() {
+        return vec![projection.config_map_name.clone()];
+    }
+    stages.into_iter().map(|stage| stage.config_map).collect()
+}
+
 /// Returns the total soak time of the longest rollout, or `None` without a rollout.
 ///
 /// # Errors

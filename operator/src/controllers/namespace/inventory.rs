@@ -7,8 +7,8 @@ use confman_api::client::OperatorClient;
 use confman_api::projection::StoreHistory;
 use confman_crds::{ConfigNamespace, HeldConfigMap};
 use confman_translate::config_map::owner_name;
-use confman_translate::config_map::standing::Standing;
-use confman_translate::rollout::resolve_stages;
+use confman_translate::config_map::standing::{Standing, accepted_projections};
+use confman_translate::rollout::config_maps_of;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
@@ -85,14 +85,8 @@ pub(super) async fn observe(
 
 /// Names the `ConfigMap`s of the spec and of the last accepted projections.
 fn config_map_names(object: &ConfigNamespace) -> BTreeSet<String> {
-    let accepted = object.status.iter().flat_map(|status| &status.projections);
-    let mut names = BTreeSet::new();
-    for (index, projection) in object.spec.projections.iter().chain(accepted).enumerate() {
-        let stages = resolve_stages(index, projection).unwrap_or_default();
-        names.extend(stages.is_empty().then(|| projection.config_map_name.clone()));
-        names.extend(stages.into_iter().map(|stage| stage.config_map));
-    }
-    names
+    let projections = object.spec.projections.iter().chain(accepted_projections(object));
+    projections.flat_map(config_maps_of).collect()
 }
 
 /// Reads the metadata of the `ConfigMap` `name`, unless it is cached. Returns `None` if it is missing or unreadable.

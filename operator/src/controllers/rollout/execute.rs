@@ -11,7 +11,7 @@ use confman_crds::{
     WorkloadRef,
 };
 use confman_translate::config_map::copies::CopyKind;
-use confman_translate::rollout::resolve_stages;
+use confman_translate::rollout::config_maps_of;
 use confman_translate::text::truncate;
 use confman_translate::workload::resource;
 use k8s_openapi::api::core::v1::Pod;
@@ -45,11 +45,7 @@ pub(super) async fn delete_unused(
     previous: &BTreeSet<String>,
     mut in_use: BTreeSet<String>,
 ) -> Result<(), Error> {
-    for (index, projection) in owner.object.spec.projections.iter().enumerate() {
-        let stages = resolve_stages(index, projection).unwrap_or_default();
-        in_use.extend(stages.is_empty().then(|| projection.config_map_name.clone()));
-        in_use.extend(stages.into_iter().map(|stage| stage.config_map));
-    }
+    in_use.extend(owner.object.spec.projections.iter().flat_map(config_maps_of));
     if previous.is_subset(&in_use) {
         return Ok(());
     }

@@ -11,6 +11,7 @@ use confman_crds::{ConfigNamespace, DeployState, PROJECTION_OWNER_ANNOTATION, Pr
 use confman_formats::write::to_flat_text;
 use confman_formats::{Entry, Format, ImportResult};
 use confman_translate::adoption;
+use confman_translate::rollout::config_maps_of;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -91,7 +92,7 @@ impl AdoptedEdit {
                 .spec
                 .projections
                 .iter()
-                .find(|it| projection::config_map_names(it).contains(&name))
+                .find(|it| config_maps_of(it).contains(&name))
         {
             let store = Store::from_view(&Box::pin(EffectiveView::read(connection, owner)).await?)?;
             let mut edit = Self::new(&map, found)?;

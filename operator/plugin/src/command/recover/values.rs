@@ -5,6 +5,7 @@ use confman_crds::{ConfigNamespace, ConfigSet, Projection, PublishRequest};
 use confman_formats::find_credential;
 use confman_formats::write::to_flat_text;
 use confman_translate::changes::render_between;
+use confman_translate::rollout::config_maps_of;
 use confman_translate::{config_set, request_spec};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -19,7 +20,6 @@ use crate::change::view::EffectiveView;
 use crate::client::connection::Connection;
 use crate::failure::Failure;
 use crate::output::suggestion::KUBECTL_CONFMAN;
-use crate::projection::config_map_names;
 use crate::projection::plan::{Changes, KeyValue, Plan, Store, plan};
 use crate::request::{colorize_diff, is_lost};
 use crate::text::excerpt;
@@ -119,7 +119,7 @@ async fn read_maps<'o>(
 ) -> Result<Vec<(&'o Projection, ConfigMap)>, Failure> {
     let mut maps = Vec::new();
     for projection in &object.spec.projections {
-        let names = config_map_names(projection);
+        let names = config_maps_of(projection);
         let Some((last, earlier)) = names
             .split_last()
             .filter(|_| names.iter().any(|name| held.contains(name)))

@@ -2,7 +2,7 @@
 
 use confman_crds::{PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
 use confman_translate::adoption;
-use confman_translate::rollout::resolve_stages;
+use confman_translate::rollout::config_maps_of;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -87,10 +87,8 @@ pub(super) fn select<'s>(
 
 /// Whether a projection, or a stage of its rollout, writes `config_map`. One that has outlived both keeps its marks.
 fn is_declared(state: &State, config_map: &str) -> bool {
-    state.projections().iter().enumerate().any(|(index, projection)| {
-        let resolved = resolve_stages(index, projection).unwrap_or_default();
-        projection.config_map_name == config_map || resolved.iter().any(|it| it.config_map == config_map)
-    })
+    let mut written = state.projections().iter().flat_map(config_maps_of);
+    state.projection(config_map).is_some() || written.any(|name| name == config_map)
 }
 
 /// The format and the files of a removed projection are unknown, so only the team can add it back.
