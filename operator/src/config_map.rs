@@ -12,13 +12,13 @@ pub(crate) mod plan;
 pub(crate) mod release;
 pub(crate) mod source;
 pub(crate) mod sync;
-mod users;
 pub(crate) mod writer;
 
 use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
 use confman_translate::adoption;
 use confman_translate::config_map::owner_name;
 use confman_translate::config_map::standing::is_listed_as_adopted;
+use confman_translate::users::{self, User};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::ListParams;
@@ -26,7 +26,7 @@ use kube::api::ListParams;
 use self::backup::Backup;
 use self::plan::ConfigMapWrite;
 use self::writer::Writer;
-use crate::error::{Error, is_rbac_denial};
+use crate::error::{Error, is_forbidden, is_rbac_denial};
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
 
@@ -143,7 +143,7 @@ pub(crate) async fn delete_unused(
     if maps.is_empty() {
         return Ok(());
     }
-    let users = users::find(&object.namespace().unwrap_or_default(), context).await?;
+    let users = list_users(&object.namespace().unwrap_or_default(), context).await?;
     let writer = writer_for(object, context);
     for map in maps {
         let name = map.name_any();
@@ -154,7 +154,7 @@ pub(crate) async fn delete_unused(
         {
             continue;
         }
-        let reason = match users.as_ref().map(|users| users.get(&name)) {
+        let reason = match users.as_ref().map(|users| find_user(users, &name)) {
             _ if adoption::is_adopted(&map.metadata) => "it was adopted".to_owned(),
             Some(Some(user)) => format!("{user} uses it"),
             None => "the operator may not list the workloads that could use it".to_owned(),
@@ -164,7 +164,7 @@ pub(crate) async fn delete_unused(
                 continue;
             }
         };
-        let is_used = |copy: &str| users.as_ref().is_some_and(|users| users.contains_key(copy));
+        let is_used = |copy: &str| users.as_ref().is_some_and(|users| find_user(users, copy).is_some());
         Box::pin(keep(&writer, &name, is_used))
             .await
             .map_err(Error::kubernetes("keep a ConfigMap"))?;
@@ -177,13 +177,26 @@ pub(crate) async fn delete_unused(
 
 /// Deletes the `ConfigMap` `name` if nothing in `namespace` is found to use it.
 pub(crate) async fn delete_unless_used(namespace: &str, name: &str, context: &Context) -> Result<(), Error> {
-    match users::find(namespace, context).await? {
-        Some(users) if !users.contains_key(name) => {
+    match list_users(namespace, context).await? {
+        Some(users) if find_user(&users, name).is_none() => {
             let deleted = Writer::new(&context.client, namespace).delete(name, None).await;
             deleted.map_err(Error::kubernetes("delete a ConfigMap"))
         }
         Some(_) | None => Ok(()),
     }
+}
+
+/// Returns `None` if the operator may not list them all. Pods stand in for workloads of other kinds.
+async fn list_users(namespace: &str, context: &Context) -> Result<Option<Vec<User>>, Error> {
+    let listed = match users::list(&context.client, namespace).await {
+        Err(error) if is_forbidden(&error) => Ok(None),
+        listed => listed.map(Some),
+    };
+    listed.map_err(Error::kubernetes("list the users of a ConfigMap"))
+}
+
+fn find_user<'a>(users: &'a [User], config_map: &str) -> Option<&'a User> {
+    users.iter().find(|user| user.config_maps.contains(config_map))
 }
 
 /// Lets the `ConfigMap` `name` outlive its projection. Unless it was adopted, it keeps its annotations, so that the
