@@ -7,7 +7,7 @@ pub mod template_digest;
 
 use std::fmt;
 
-use confman_crds::{WorkloadKind, WorkloadRef};
+use confman_crds::{RELOAD_ANNOTATION, WorkloadKind, WorkloadRef};
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -88,6 +88,15 @@ impl Workload {
 
     pub fn config_maps(&self) -> Vec<Reference> {
         pod_template::config_maps(&self.object.data)
+    }
+
+    pub fn uses_any(&self, config_maps: &[String]) -> bool {
+        self.config_maps().iter().any(|it| config_maps.contains(&it.name))
+    }
+
+    /// Whether its program reloads the files that it mounts.
+    pub fn reloads(&self) -> bool {
+        self.object.annotations().get(RELOAD_ANNOTATION).map(String::as_str) == Some("true")
     }
 
     pub fn selector(&self) -> LabelSelector {

@@ -1,9 +1,7 @@
 //! Says what the canary of a workload cannot detect or do, for `onboard` and `doctor`.
 
-use confman_crds::{ConfigNamespace, RELOAD_ANNOTATION, WorkloadKind, WorkloadRef};
-use confman_translate::workload::Replicas;
-use kube::ResourceExt as _;
-use kube::api::DynamicObject;
+use confman_crds::{ConfigNamespace, WorkloadKind};
+use confman_translate::workload::{Replicas, Workload};
 use serde_json::{Value, json};
 
 pub(crate) struct Limit {
@@ -12,21 +10,17 @@ pub(crate) struct Limit {
 }
 
 /// `restarts` says whether a change replaces the pods of `workload`.
-pub(crate) fn find(workload: &WorkloadRef, object: &DynamicObject, restarts: bool) -> Vec<Limit> {
-    let spec = &object.data["spec"];
+pub(crate) fn find(workload: &Workload, restarts: bool) -> Vec<Limit> {
+    let spec = workload.spec();
     let containers = spec["template"]["spec"]["containers"].as_array();
     let containers = containers.map(Vec::as_slice).unwrap_or_default();
-    let replicas = Replicas::of(object);
-    let reloads = object
-        .annotations()
-        .get(RELOAD_ANNOTATION)
-        .is_some_and(|it| it == "true");
+    let replicas = workload.replicas();
     let mut limits = Vec::new();
     match containers.iter().find(|it| it["readinessProbe"].is_object()) {
         None => limits.extend(containers.first().map(|first| missing_probe(workload, first))),
         Some(probed) => limits.extend(unready_standby(workload, replicas, probed)),
     }
-    if replicas.desired == 1 && restarts && !reloads {
+    if replicas.desired == 1 && restarts && !workload.reloads() {
         limits.extend(single_replica(workload, spec));
     }
     limits
@@ -54,7 +48,7 @@ fn port_of(container: &Value) -> String {
     port.map_or_else(|| "PORT".to_owned(), |port| port.to_string())
 }
 
-fn missing_probe(workload: &WorkloadRef, container: &Value) -> Limit {
+fn missing_probe(workload: &Workload, container: &Value) -> Limit {
     Limit {
         message: format!("{workload} has no readiness probe, so a broken canary gets traffic and counts as ready"),
         fix: format!(
@@ -66,7 +60,7 @@ fn missing_probe(workload: &WorkloadRef, container: &Value) -> Limit {
 }
 
 /// One look cannot tell a standby from a pod that is down, so the message leaves that open.
-fn unready_standby(workload: &WorkloadRef, replicas: Replicas, container: &Value) -> Option<Limit> {
+fn unready_standby(workload: &Workload, replicas: Replicas, container: &Value) -> Option<Limit> {
     let Replicas { ready, desired, .. } = replicas;
     let is_settled = workload.kind != WorkloadKind::DaemonSet && !replicas.is_updating() && replicas.total == desired;
     (is_settled && (1..desired).contains(&ready)).then(|| Limit {
@@ -82,7 +76,7 @@ fn unready_standby(workload: &WorkloadRef, replicas: Replicas, container: &Value
     })
 }
 
-fn single_replica(workload: &WorkloadRef, spec: &Value) -> Option<Limit> {
+fn single_replica(workload: &Workload, spec: &Value) -> Option<Limit> {
     match workload.kind {
         WorkloadKind::Rollout => Some(Limit {
             message: format!(
@@ -120,14 +114,12 @@ mod tests {
             (WorkloadKind::Rollout, 1, 1, true, Some("replicas: 2")),
         ] {
             let container = json!({"ports": [{"containerPort": 80}], "readinessProbe": has_probe.then(|| json!({}))});
-            let object = json!({"metadata": {},
+            let object = json!({"metadata": {"name": "web"},
                 "spec": {"replicas": replicas, "template": {"spec": {"containers": [container]}}},
                 "status": {"replicas": replicas, "updatedReplicas": replicas, "readyReplicas": ready}});
-            let workload = WorkloadRef {
-                kind,
-                name: "web".to_owned(),
-            };
-            let limits = find(&workload, &serde_json::from_value(object).expect("a workload"), true);
+            let object = serde_json::from_value(object).expect("a workload");
+            let workload = Workload { kind, object };
+            let limits = find(&workload, true);
             assert_eq!(limits.len(), usize::from(line.is_some()), "{workload} {line:?}");
             assert!(
                 limits.iter().zip(line).all(|(limit, line)| limit.fix.contains(line)),

@@ -5,10 +5,9 @@ use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, WorkloadRef};
 use confman_translate::config_map::canary::Surroundings;
 use confman_translate::config_map::standing::accepted_projections;
 use confman_translate::rollout::resolve_stages;
-use confman_translate::workload::resource;
-use confman_translate::{pod_template, users};
+use confman_translate::users;
+use confman_translate::workload::{Workload, resource};
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::DynamicObject;
 use kube::{Api, ResourceExt as _};
 
 use super::finding::Finding;
@@ -70,7 +69,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
             let readable = result.as_ref().ok().and_then(Option::as_ref);
             findings.extend(check_connection(object, workload, readable));
             if let Some(found) = readable {
-                for limit in canary_limits::find(workload, found, !matches!(delivery, Delivery::Fetch)) {
+                for limit in canary_limits::find(found, !matches!(delivery, Delivery::Fetch)) {
                     limits.push(Finding::warning("canary", limit.message).with_fix(limit.fix));
                 }
             }
@@ -97,12 +96,11 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
     findings
 }
 
-async fn get(connection: &Connection, workload: &WorkloadRef) -> kube::Result<Option<DynamicObject>> {
+async fn get(connection: &Connection, workload: &WorkloadRef) -> kube::Result<Option<Workload>> {
     if is_uninstalled(&connection.client, &resource(workload.kind)).await {
         return Ok(None);
     }
-    let found = users::get_workload(&connection.client, &connection.namespace, workload).await?;
-    Ok(found.map(|found| found.object))
+    users::get_workload(&connection.client, &connection.namespace, workload).await
 }
 
 /// Asks, as admission would, whether the next deploy of each `ConfigMap` gets a canary. Other checks cover the operator and the
@@ -140,17 +138,13 @@ async fn check_deploys(connection: &Connection, objects: &[ConfigNamespace]) -> 
 }
 
 /// The operator's verdict can be two minutes late, so the pod template is checked too, if it could be read.
-fn check_connection(
-    object: &ConfigNamespace,
-    workload: &WorkloadRef,
-    found: Option<&DynamicObject>,
-) -> Option<Finding> {
+fn check_connection(object: &ConfigNamespace, workload: &WorkloadRef, found: Option<&Workload>) -> Option<Finding> {
     let progress = object.status.as_ref()?.watch_progress.as_ref()?;
     let status = progress.workloads.iter().find(|status| status.reference() == *workload);
     let restart = status.and_then(|status| status.restart.as_ref());
     let cause = if let Some((restart, found)) = restart.zip(found)
         && !restart.config_maps.is_empty()
-        && !uses_any(found, &restart.config_maps)
+        && !found.uses_any(&restart.config_maps)
     {
         format!("no longer uses ConfigMap {}", restart.config_maps.join(" or "))
     } else if progress.rollout.as_ref()?.disconnected.contains(&workload.to_string()) {
@@ -168,16 +162,11 @@ fn check_connection(
     Some(Finding::failed("disconnected", message).with_fix(fix))
 }
 
-fn uses_any(workload: &DynamicObject, config_maps: &[String]) -> bool {
-    let references = pod_template::config_maps(&workload.data);
-    references.iter().any(|reference| config_maps.contains(&reference.name))
-}
-
 fn check_workload(
     object: &ConfigNamespace,
     delivery: &Delivery,
     workload: &WorkloadRef,
-    found: Option<&DynamicObject>,
+    found: Option<&Workload>,
 ) -> Vec<Finding> {
     let (namespace, owner) = (object.namespace().unwrap_or_default(), object.name_any());
     let Some(found) = found else {
@@ -191,7 +180,7 @@ fn check_workload(
     }
     let target = workload.to_string().to_lowercase();
     let mut findings = Vec::new();
-    if found.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) != Some(&owner) {
+    if found.object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) != Some(&owner) {
         let message = format!("{workload} has not opted in to the rollouts of ConfigNamespace {owner}");
         let fix = format!(
             "add the annotation to its manifest, or run: kubectl -n {namespace} annotate {target} \
@@ -203,7 +192,7 @@ fn check_workload(
         findings.extend(check_mount(object, workload, found));
         return findings;
     };
-    if !uses_any(found, std::slice::from_ref(config_map)) {
+    if !found.uses_any(std::slice::from_ref(config_map)) {
         let fix =
             format!("once it has the values, name it in envFrom, env or volumes: kubectl -n {namespace} edit {target}");
         findings.push(
@@ -214,7 +203,7 @@ fn check_workload(
 }
 
 /// The kubelet updates a mounted directory in all pods, so a canary needs a copy, or a workload and projection of its own.
-fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &DynamicObject) -> Option<Finding> {
+fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &Workload) -> Option<Finding> {
     let progress = object.status.as_ref().and_then(|status| status.watch_progress.as_ref());
     if progress
         .and_then(|it| it.rollout.as_ref())
@@ -223,7 +212,7 @@ fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &Dynamic
         return None;
     }
     let projections = &object.spec.projections;
-    let references = pod_template::config_maps(&found.data);
+    let references = found.config_maps();
     let mounted = references.iter().find(|reference| {
         reference.is_refreshed
             && projections

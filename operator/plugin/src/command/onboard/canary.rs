@@ -80,8 +80,7 @@ pub(super) fn is_restarted(state: &State, reference: &WorkloadRef) -> bool {
 
 fn is_switched(input: &Input, workload: &Workload) -> bool {
     if !input.args.reader {
-        let used = workload.config_maps();
-        return used.iter().any(|reference| reference.name == input.projection_name());
+        return workload.uses_any(&[input.projection_name()]);
     }
     let containers = workload.spec()["template"]["spec"]["containers"].as_array();
     let variables = containers
@@ -207,7 +206,7 @@ pub(super) fn limits(input: &Input, state: &State, plan: &Plan) -> Vec<String> {
     }
     let limits = members
         .into_iter()
-        .flat_map(|(member, restarts)| canary_limits::find(&member.reference(), &member.object, restarts));
+        .flat_map(|(member, restarts)| canary_limits::find(member, restarts));
     let object = state
         .origin
         .as_ref()

@@ -1,6 +1,5 @@
 //! Finds all that uses a `ConfigMap`, and says what an onboarding means for it.
 
-use confman_translate::pod_template;
 use confman_translate::users::{self, User};
 use kube::ResourceExt as _;
 
@@ -99,10 +98,7 @@ impl Consumers {
     pub(super) fn sharers(&self, workload: &Workload, config_maps: &[String]) -> Vec<Workload> {
         let mut sharers: Vec<_> = self.workloads().filter(|it| self.rollout_for(it).is_none()).collect();
         sharers.extend_from_slice(&self.rollouts);
-        sharers.retain(|other| {
-            let used = pod_template::config_maps(&other.object.data);
-            other.reference() != workload.reference() && used.iter().any(|it| config_maps.contains(&it.name))
-        });
+        sharers.retain(|other| other.reference() != workload.reference() && other.uses_any(config_maps));
         sharers
     }
 

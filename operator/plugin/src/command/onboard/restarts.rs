@@ -37,7 +37,7 @@ pub(super) fn check_reload(input: &Input, workload: &Workload, config_maps: &[St
 
 /// Annotates `workload`, and returns the same change as an operation; `None` if it has the annotation.
 pub(super) fn mark_as_reloading(workload: &mut Workload) -> Option<Value> {
-    if reloads(workload) {
+    if workload.reloads() {
         return None;
     }
     let operation = set_annotation(&workload.object, RELOAD_ANNOTATION, "true");
@@ -46,14 +46,6 @@ pub(super) fn mark_as_reloading(workload: &mut Workload) -> Option<Value> {
         .annotations_mut()
         .insert(RELOAD_ANNOTATION.to_owned(), "true".to_owned());
     Some(operation)
-}
-
-fn reloads(workload: &Workload) -> bool {
-    workload
-        .object
-        .annotations()
-        .get(RELOAD_ANNOTATION)
-        .is_some_and(|value| value == "true")
 }
 
 /// Decides whether `workload` may join a rollout, and notes any downtime. `is_named` is false if it only shares a `ConfigMap`
@@ -67,7 +59,7 @@ pub(super) fn may_join(
 ) -> bool {
     let references = managed_references(input, workload, config_maps);
     let has_only_directories = !references.is_empty() && references.iter().all(|it| it.is_refreshed);
-    let needs_restarts = input.args.restarts() && !(reloads(workload) && has_only_directories);
+    let needs_restarts = input.args.restarts() && !(workload.reloads() && has_only_directories);
     let Some(cause) = downtime_cause(workload).filter(|_| needs_restarts) else {
         return true;
     };

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_crds::{RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION, WorkloadKind};
+use confman_crds::{ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION, WorkloadKind};
 use confman_translate::pod_template::Reference;
 use confman_translate::workload::template_digest::without_restarts;
 use confman_translate::workload::{UpdateBlocker, Workload};
@@ -37,7 +37,7 @@ pub(crate) fn describe(workload: &Workload) -> facts::Workload {
         config_maps: references.iter().map(|reference| reference.name.clone()).collect(),
         mounted: mounted.map(|reference| reference.name.clone()).collect(),
         read_at_start: read_at_start.map(|reference| reference.name.clone()).collect(),
-        reloads: annotation(metadata, RELOAD_ANNOTATION).as_deref() == Some("true"),
+        reloads: workload.reloads(),
         visible_keys: visible_keys(&references),
         has_reader_variables: template.spec.as_ref().is_some_and(has_reader_variables),
         restart_annotation: template

@@ -77,7 +77,7 @@ fn describe_gain(workload: &Workload, tested_maps: &[String]) -> Option<String> 
     if !protection::can_restart(workload) {
         return None;
     }
-    if !workload.config_maps().iter().any(|it| tested_maps.contains(&it.name)) {
+    if !workload.uses_any(tested_maps) {
         return Some(format!(
             "{workload} gains a canary for each change that is made through Confman"
         ));
