@@ -124,6 +124,7 @@ impl NamespacedObject for ConfmanCluster {}
 impl NamespacedObject for PublishRequest {}
 impl NamespacedObject for k8s_openapi::api::apps::v1::Deployment {}
 impl NamespacedObject for k8s_openapi::api::core::v1::ConfigMap {}
+impl NamespacedObject for k8s_openapi::api::rbac::v1::Role {}
 impl NamespacedObject for k8s_openapi::api::rbac::v1::RoleBinding {}
 
 #[derive(Clone)]

@@ -67,7 +67,6 @@ pub(super) use self::admin_bindings::{
 pub(super) use self::apply::{approve, write_all, write_for_approver};
 pub(super) use self::bindings::config_map_role_name;
 pub(crate) use self::input::{Onboard, projection_name};
-pub(super) use self::observe::find_role;
 pub(super) use self::pod_admission::label_command;
 pub(super) use self::progress::Approval;
 pub(super) use self::write::{Write, is_applied_by_argo_cd, is_applied_by_gitops, manifest};

@@ -22,7 +22,7 @@ use crate::change::view::EffectiveView;
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
-use crate::command::onboard::{approver_role_name, config_map_role_name, find_role};
+use crate::command::onboard::{approver_role_name, config_map_role_name};
 use crate::failure::{Failure, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::workloads;
@@ -219,7 +219,7 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
     }
     state.bindings = connection.list().await?;
     for name in team.role_names() {
-        state.roles.extend(find_role(connection, &name).await?);
+        state.roles.extend(connection.find::<Role>(&name).await?);
     }
     Box::pin(read_workloads(connection, team, &mut state)).await?;
     let namespaces = Api::<Namespace>::all(connection.client.clone());

@@ -13,7 +13,7 @@ use kube::api::ApiResource;
 use super::admin_bindings::{AdminBinding, approver_role_name, people, root_admin_binding_name, root_admin_bindings};
 use super::bindings;
 use super::input::Input;
-use super::observe::{State, find_role};
+use super::observe::State;
 use super::plan::Plan;
 use super::write::{Write, manifest};
 use crate::client::connection::Connection;
@@ -51,7 +51,7 @@ pub(super) async fn access(
         return Ok(writes);
     }
     let name = approver_role_name(&input.name);
-    let stored_role = find_role(connection, &name).await?;
+    let stored_role = connection.find::<Role>(&name).await?;
     let binding = AdminBinding::read(connection, &name, ("Role", &name), &subjects).await?;
     let mut rules = stored_role.as_ref().and_then(|it| it.rules.clone()).unwrap_or_default();
     for rule in needed {

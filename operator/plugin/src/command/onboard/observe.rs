@@ -337,12 +337,6 @@ pub(super) async fn visible_config_sets(connection: &Connection) -> Result<Vec<C
     }
 }
 
-pub(crate) async fn find_role(connection: &Connection, name: &str) -> Result<Option<rbac::Role>, Failure> {
-    let api = Api::<rbac::Role>::namespaced(connection.client.clone(), &connection.namespace);
-    let found = Box::pin(api.get_opt(name)).await;
-    found.map_err(|error| kube_failure(&format!("read Role {name}"), &error))
-}
-
 async fn find_request(connection: &Connection, set: &ConfigSet) -> Result<Option<PublishRequest>, Failure> {
     match set.status.as_ref().and_then(|status| status.request.as_ref()) {
         Some(name) => connection.find(name).await,
@@ -372,7 +366,7 @@ async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut S
     });
     if input.args.binds_roles() {
         let name = bindings::config_map_role_name(&input.name);
-        state.config_map_role = find_role(connection, &name).await?;
+        state.config_map_role = connection.find(&name).await?;
         state.bindings.extend(connection.find::<RoleBinding>(&name).await?);
     }
     if state.accepts_deploys(input) {

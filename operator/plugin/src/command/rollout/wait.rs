@@ -14,13 +14,13 @@ use confman_translate::adoption::consents_to;
 use confman_translate::config_map::standing::is_listed_as_adopted;
 use confman_translate::users::{self, User};
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 use serde_json::json;
 
 use self::verdict::{Outcome, Verdict};
 use crate::client::connection::Connection;
 use crate::client::location::ConfigLocation;
-use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::failure::{Failure, FailureKind};
 use crate::objects::deploys;
 use crate::request::outcome::with_progress;
 use crate::text::sanitize;
@@ -81,14 +81,12 @@ async fn find_object(connection: &Connection, name: Option<&str>) -> Result<Conf
 }
 
 async fn read_config_maps(connection: &Connection, object: &ConfigNamespace) -> Result<Vec<ConfigMap>, Failure> {
-    let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
     let adopted = object.status.iter().flat_map(|status| &status.adopted_config_maps);
     let projected = object.spec.projections.iter().map(|it| &it.config_map_name);
     let names: BTreeSet<_> = adopted.chain(projected).collect();
     let mut maps = Vec::new();
     for name in names {
-        let found = api.get_opt(name).await;
-        let found = found.map_err(|error| kube_failure(&format!("read ConfigMap {name}"), &error))?;
+        let found = connection.find::<ConfigMap>(name).await?;
         maps.extend(select_deployed(object, name, found)?);
     }
     if maps.is_empty() {
