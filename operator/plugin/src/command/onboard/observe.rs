@@ -43,6 +43,7 @@ use crate::output::suggestion::shell_quote;
 pub(super) const MIN_UNDO_WINDOW: Period = Period::from_secs(3600);
 
 /// The objects that change during an onboarding.
+#[derive(Default)]
 pub(super) struct State {
     /// `None` if the user only adds a reader, and may not read it.
     pub(super) cluster: Option<ConfmanCluster>,
@@ -251,20 +252,8 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     };
     let mut state = State {
         cluster,
-        bindings: Vec::new(),
-        config_map_role: None,
-        first_requests: Vec::new(),
         config_namespace: connection.find(&input.name).await?,
-        ancestors: Vec::new(),
-        origin: None,
-        config_set: None,
-        request: None,
-        other_sets: Vec::new(),
-        consumers: Consumers::default(),
-        pod_admission: PodAdmission::default(),
-        workloads: Vec::new(),
-        argo_rollout: None,
-        config_maps: BTreeMap::new(),
+        ..State::default()
     };
     for (role, _) in bindings::subjects_by_role(input, &[]) {
         match connection.find::<RoleBinding>(role).await {
