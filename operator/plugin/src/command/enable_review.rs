@@ -22,7 +22,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
 use crate::objects::held::list_all_namespaces;
-use crate::objects::ownership::{is_review_off, root_admins};
+use crate::objects::ownership::is_review_off;
 use crate::output::{confirm, print_notice, write};
 use crate::request::outcome::{TimeoutArgs, WaitStep, watch_until};
 
@@ -76,7 +76,7 @@ pub(crate) async fn run(connection: &Connection, args: &EnableReview) -> Result<
 async fn check_caller(connection: &Connection, cluster: &ConfmanCluster, owner: &Principal) -> Result<(), Failure> {
     if KubernetesUser::current(connection)
         .await?
-        .is_among(&root_admins(cluster))
+        .is_among(&cluster.spec.all_root_admins())
     {
         return Ok(());
     }

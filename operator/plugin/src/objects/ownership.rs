@@ -22,15 +22,11 @@ pub(crate) fn owner(cluster: &ConfmanCluster) -> Option<&str> {
     is_review_off(cluster).then(|| cluster.spec.owner.as_deref().unwrap_or("one admin"))
 }
 
-/// Returns the subjects that the spec makes root admins.
-pub(crate) fn root_admins(cluster: &ConfmanCluster) -> Vec<String> {
-    cluster.spec.all_root_admins()
-}
-
-/// Like [`root_admins`], under the names that the nodes report for their changes. An AWS session has another one there.
+/// Returns the spec's root admins, under the names that the nodes report for their changes. An AWS session has another
+/// one there.
 pub(crate) fn resolved_root_admins(cluster: &ConfmanCluster) -> Vec<String> {
     let Ok(governance) = cluster_governance(&cluster.spec) else {
-        return root_admins(cluster);
+        return cluster.spec.all_root_admins();
     };
     let resolve = |admin: &Principal| governance.identity.resolve_person(admin).to_string();
     governance.root_admins.iter().map(resolve).collect()

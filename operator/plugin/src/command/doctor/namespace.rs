@@ -20,7 +20,7 @@ use crate::governance::stamp;
 use crate::objects::conditions::find_true;
 use crate::objects::delegation;
 use crate::objects::held::{self, Hold};
-use crate::objects::ownership::{is_review_off, root_admins};
+use crate::objects::ownership::is_review_off;
 use crate::output::suggestion::shell_quote;
 
 pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>, is_strict: bool) -> Vec<Finding> {
@@ -136,7 +136,7 @@ fn check_stamp(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Op
         // The nodes check the delegation first, so a stamp that they will refuse does not show yet.
         let author =
             stamp::unaccepted_author(object).filter(|_| stalled.is_some_and(|it| it.reason == "NotDelegated"))?;
-        if cluster.is_some_and(|cluster| author.is_among(&root_admins(cluster))) {
+        if cluster.is_some_and(|cluster| author.is_among(&cluster.spec.all_root_admins())) {
             return None;
         }
         let message = format!(

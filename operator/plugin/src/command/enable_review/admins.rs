@@ -9,7 +9,6 @@ use kube::ResourceExt as _;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
 use crate::objects::json_patch::{JsonPatch, add};
-use crate::objects::ownership::root_admins;
 
 const NAME_PEOPLE: &str = "Name personal logins, as `kubectl auth whoami` prints them for each person: --admins ada,bob. \
      If everyone shares one kubeconfig, first give two people their own";
@@ -79,7 +78,7 @@ pub(super) fn check_in_effect(cluster: &ConfmanCluster) -> Result<(), Failure> {
 
 /// Returns `spec.rootAdmins` with those of `added` that the spec lacks.
 pub(super) fn listed_with(cluster: &ConfmanCluster, added: &[Principal]) -> Vec<String> {
-    let present = root_admins(cluster);
+    let present = cluster.spec.all_root_admins();
     let mut listed = cluster.spec.root_admins.clone();
     for subject in added.iter().map(ToString::to_string) {
         if !present.contains(&subject) && !listed.contains(&subject) {

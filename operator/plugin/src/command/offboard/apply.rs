@@ -19,7 +19,7 @@ use crate::command::onboard::{Approval, Write, approve, root_admin_bindings, wri
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
-use crate::objects::ownership::{is_review_off, root_admins};
+use crate::objects::ownership::is_review_off;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::{self, print_notice};
 use crate::text::sanitize;
@@ -48,7 +48,7 @@ enum Step {
 
 fn next_step(team: &Team, state: &State, user: &KubernetesUser) -> Step {
     let object = state.governing_object(team);
-    let is_root_admin = user.is_among(&root_admins(&state.cluster));
+    let is_root_admin = user.is_among(&state.cluster.spec.all_root_admins());
     let is_unreviewed = is_root_admin && is_review_off(&state.cluster);
     match object.and_then(|object| governance_step(team, object, user)) {
         Some(Step::Approve(approval)) if approval.is_own && is_unreviewed => return Step::WaitForOperator,

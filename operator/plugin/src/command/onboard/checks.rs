@@ -18,7 +18,6 @@ use crate::governance::stamp;
 use crate::objects::conditions;
 use crate::objects::delegation::{self, delegated_paths, is_within};
 use crate::objects::json_patch::{JsonPatch, remove_annotation, set_annotation};
-use crate::objects::ownership::root_admins;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
 /// Checks the arguments against the cluster, and returns notes for the user.
@@ -185,7 +184,7 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
             || state
                 .cluster
                 .as_ref()
-                .is_some_and(|it| author.is_among(&root_admins(it)))
+                .is_some_and(|it| author.is_among(&it.spec.all_root_admins()))
     };
     let author = stamp::unaccepted_author(object);
     let has_trusted_author = author.as_ref().is_some_and(is_trusted);

@@ -34,7 +34,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::objects::delegation::{self, is_within};
 use crate::objects::installation;
 use crate::objects::json_patch::JsonPatch;
-use crate::objects::ownership::{is_review_off, root_admins};
+use crate::objects::ownership::is_review_off;
 use crate::objects::workloads::is_uninstalled;
 use crate::output::print_notice;
 use crate::output::suggestion::shell_quote;
@@ -165,7 +165,9 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let name = choose_name(args, &connection.namespace, &existing_paths)?;
     let owner = Some((connection.namespace.clone(), name.clone()));
     let is_declared = existing_paths.iter().any(|it| it.owner == owner);
-    let is_root_admin = cluster.as_ref().is_ok_and(|it| user.is_among(&root_admins(it)));
+    let is_root_admin = cluster
+        .as_ref()
+        .is_ok_and(|it| user.is_among(&it.spec.all_root_admins()));
     let is_unreviewed = is_root_admin && !args.approve && cluster.as_ref().is_ok_and(is_review_off);
     let mut admin_paths = Vec::from_iter(is_root_admin.then(NamespacePath::root));
     let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));

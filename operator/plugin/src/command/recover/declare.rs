@@ -17,7 +17,7 @@ use crate::objects::conditions::find_true;
 use crate::objects::delegation;
 use crate::objects::held::Hold;
 use crate::objects::json_patch::{JsonPatch, remove_annotation, set_annotation};
-use crate::objects::ownership::{is_review_off, resolved_root_admins, root_admins};
+use crate::objects::ownership::{is_review_off, resolved_root_admins};
 use crate::output::to_yaml_file;
 use crate::text::sanitize;
 
@@ -71,7 +71,7 @@ fn origin_of(recovery: &Recovery, object: &ConfigNamespace) -> Origin {
     };
     if statement.cluster_id.as_str() != recovery.cluster_id {
         Origin::LostCluster
-    } else if author.is_among(&root_admins(&recovery.cluster)) {
+    } else if author.is_among(&recovery.cluster.spec.all_root_admins()) {
         Origin::RootAdmin
     } else {
         Origin::Other
@@ -114,7 +114,7 @@ async fn delegate(recovery: &mut Recovery, object: &ConfigNamespace) -> Result<S
     }
     let spec = &cluster.spec;
     let settings =
-        json!({"rootAdmins": root_admins(&cluster), "identity": spec.identity, "delegations": spec.delegations});
+        json!({"rootAdmins": spec.all_root_admins(), "identity": spec.identity, "delegations": spec.delegations});
     Box::pin(restamp(recovery, &cluster, &settings, &obstacle.message)).await
 }
 
@@ -138,7 +138,7 @@ async fn restamp<K: Governed>(
     if !recovery.args.apply {
         return Ok(Step::NeedsApply);
     }
-    if !recovery.user.is_among(&root_admins(&recovery.cluster)) {
+    if !recovery.user.is_among(&recovery.cluster.spec.all_root_admins()) {
         return Err(FailureKind::Rejected.with_message(format!(
             "you are not in spec.rootAdmins.\nAsk a root admin to run this, or if you are an admin of the path:\n  {}",
             restamp_command(namespace, &kind, &name, object.annotations())
