@@ -73,12 +73,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
 pub(super) async fn on_status_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let stored = admission.lookup.get_object(&request.namespace, &request.name).await?;
     let object: ConfmanLogin = stored.ok_or_else(|| Denial::conflict("Kubernetes has not stored this ConfmanLogin"))?;
-    admission
-        .guards
-        .refresh(&admission.lookup.client)
-        .await
-        .map_err(Denial::internal)?;
-    admission.check_guards(&request.namespace)?;
+    admission.recheck_guards(&request.namespace).await?;
     validate("spec", &object.spec)?;
     let not_stamped = || Denial::invalid("spec.user was not written by admission");
     let user = object.spec.user.clone().ok_or_else(not_stamped)?;

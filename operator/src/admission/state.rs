@@ -25,4 +25,11 @@ impl Admission {
         let violation = self.guards.violation_in(kubernetes_namespace);
         violation.map_or(Ok(()), |violation| Err(Denial::internal(violation)))
     }
+
+    /// Like [`Self::check_guards`], after a refresh.
+    pub(super) async fn recheck_guards(&self, kubernetes_namespace: &str) -> Result<(), Denial> {
+        let refreshed = self.guards.refresh(&self.lookup.client).await;
+        refreshed.map_err(Denial::internal)?;
+        self.check_guards(kubernetes_namespace)
+    }
 }

@@ -43,12 +43,7 @@ pub(super) async fn sign(admission: &Admission, request: &SignRequest) -> Result
     let stamp = find_stamp(admission, request).await?;
     let stamp =
         stamp.ok_or_else(|| Denial::conflict("Kubernetes has not stored this stamp, or it has been replaced"))?;
-    admission
-        .guards
-        .refresh(&admission.lookup.client)
-        .await
-        .map_err(Denial::internal)?;
-    admission.check_guards(&request.namespace)?;
+    admission.recheck_guards(&request.namespace).await?;
     let signer = &admission.signer;
     let respond = |cluster_id: &ClusterId, key_id, signature| {
         Ok(SignResponse {
