@@ -164,8 +164,7 @@ pub(crate) async fn delete_unused(
                 continue;
             }
         };
-        let is_used = |copy: &str| users.as_ref().is_some_and(|users| find_user(users, copy).is_some());
-        Box::pin(keep(&writer, &name, is_used))
+        Box::pin(keep(&writer, &name))
             .await
             .map_err(Error::kubernetes("keep a ConfigMap"))?;
         let note = format!("ConfigMap {name} gets no further values, and is not deleted because {reason}");
@@ -201,12 +200,12 @@ fn find_user<'a>(users: &'a [User], config_map: &str) -> Option<&'a User> {
 
 /// Lets the `ConfigMap` `name` outlive its projection. Unless it was adopted, it keeps its annotations, so that the
 /// projection can be restored.
-async fn keep(writer: &Writer, name: &str, is_used: impl Fn(&str) -> bool) -> kube::Result<()> {
+async fn keep(writer: &Writer, name: &str) -> kube::Result<()> {
     let Some(mut map) = writer.read(name).await? else {
         return Ok(());
     };
     if adoption::is_adopted(&map.metadata) {
-        release::finish_deploy(&mut map, is_used);
+        release::finish_deploy(&mut map);
         adoption::release_keeping_consent(&mut map.metadata);
         backup::delete(writer, name).await?;
     } else if map.metadata.owner_references.take().is_none() {

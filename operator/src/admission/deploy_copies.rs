@@ -7,13 +7,15 @@ use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::deploys::Deploys;
 use confman_translate::config_map::templates::{find_earlier_owner, reaches_pod};
 use confman_translate::users;
-use kube::Client;
 use kube::api::ObjectMeta;
+use kube::{Client, ResourceExt as _};
 
-use crate::config_map::plan::plan_copy;
+use crate::config_map::plan::{ConfigMapWrite, plan_copy};
 use crate::config_map::writer::Writer;
 use crate::names::is_valid_object_name;
 
+/// Marks a copy that a pod has got. That write tells the operator of the new template, since it watches no workloads.
+const TAKEN_ANNOTATION: &str = "confman.io/taken";
 /// The time from a review until its update is stored.
 const STORAGE_DELAY: Duration = Duration::from_secs(3);
 
@@ -39,7 +41,15 @@ pub(super) async fn provide_copy(
     if !is_valid_object_name(&name) || !reaches_pod(&pending, pod, owner.as_ref()) {
         return Ok(None);
     }
-    let write = plan_copy(&shared, &name, writer.read(&name).await?);
+    let existing = writer.read(&name).await?;
+    let planned = plan_copy(&shared, &name, existing.clone()).into_map();
+    let mut copy = planned.or(existing.clone()).unwrap_or_default();
+    copy.annotations_mut()
+        .insert(TAKEN_ANNOTATION.to_owned(), "true".to_owned());
+    if existing.as_ref() == Some(&copy) {
+        return Ok(Some(name));
+    }
+    let write = ConfigMapWrite::store(copy);
     match writer.write_copy(write, &shared).await {
         // It has just been written for another pod.
         Err(kube::Error::Api(status)) if status.code == 409 => Ok(Some(name)),

@@ -66,14 +66,9 @@ fn is_copy(kind: CopyKind, map: &ObjectMeta, has_original: bool) -> bool {
     }
 }
 
-/// Gives `original` its pending deploy if a new pod template may need that. `is_used` tells of its copy, in case the operator
-/// has not seen the template yet. Returns whether it did.
-pub(crate) fn finish_deploy(original: &mut ConfigMap, is_used: impl Fn(&str) -> bool) -> bool {
-    let needed = Deploys::find_pending(original).filter(|pending| match pending.phase {
-        Phase::Updating => true,
-        Phase::Waiting(_) | Phase::RollingOut => is_used(&pending.copy_name(&original.name_any())),
-        Phase::Undone(_) => false,
-    });
+/// Gives `original` its pending deploy, unless that has failed and no new pod template has it. Returns whether it did.
+pub(crate) fn finish_deploy(original: &mut ConfigMap) -> bool {
+    let needed = Deploys::find_pending(original).filter(|it| !it.has_failed || it.phase == Phase::Updating);
     let Some((pending, mut deploys)) = needed.zip(Deploys::read(original).ok()) else {
         return false;
     };

@@ -121,11 +121,14 @@ async fn release_copies(namespace: &str, untested: &mut BTreeSet<String>, contex
     // A policy or disruption budget that protects one object must not hold up the others.
     let mut results = Vec::new();
     for copy in &copies {
-        if !used.contains(&copy.name) {
-            results.push(Box::pin(config_map::delete_unless_used(namespace, &copy.name, context)).await);
-        } else if matches!(copy.kind, CopyKind::Canary | CopyKind::Deploy) {
+        let is_used = used.contains(&copy.name);
+        // Even an unused copy of a deploy means that its original may still lack an edit.
+        if copy.kind == CopyKind::Deploy || (is_used && copy.kind == CopyKind::Canary) {
             let followed = Box::pin(follow_original(&writer, copy, &pods, untested)).await;
             results.push(followed.map_err(Error::kubernetes("write the copy of a ConfigMap")));
+        }
+        if !is_used {
+            results.push(Box::pin(config_map::delete_unless_used(namespace, &copy.name, context)).await);
         }
     }
     let canaries: Vec<_> = pods.iter().filter(|pod| is_canary(pod, untested)).collect();
@@ -165,7 +168,7 @@ async fn follow_original(
     let Some((copy, mut original)) = copy.zip(original) else {
         return Ok(());
     };
-    if release::finish_deploy(&mut original, |name| name == abandoned.name) {
+    if release::finish_deploy(&mut original) {
         Box::pin(writer.write(ConfigMapWrite::store(original.clone()))).await?;
     }
     if release::has_untested_values(&copy, &original) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::cluster_version::Feature;
+use crate::deploy::DeployRecord;
 use crate::effect::{Edit, inheriting_descendants};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
@@ -275,9 +276,28 @@ pub(super) fn check_request_keeps_activations<V: StateView>(
     Ok(())
 }
 
+/// Rejects giving `changes` to every reader for good, if that would make a temporary value permanent.
+pub(super) fn check_delivers_no_trial<'c, V: StateView>(
+    context: &Context<'_, V>,
+    changes: impl Iterator<Item = &'c HeldChange>,
+) -> ApplyResult<(), V> {
+    let trials = DeployRecord::trials(context.view, changes).map_err(ApplyError::Storage)?;
+    let Some(trial) = trials.first() else { return Ok(()) };
+    let detail = format!(
+        "{} tests a deploy together with a temporary value, which it must not make permanent; the operator delivers that \
+         deploy after its last stage, or you can abort it",
+        trial.name()
+    );
+    Err(Rejection::RolloutRefused { detail })?
+}
+
 /// Rejects narrowing the rollout of `namespace` to the scope `next` while that would release a failed change, now or at
 /// an expiry.
-pub(super) fn check_rollout_can_go(namespace: &ConfigNamespace, next: Option<RolloutScope>) -> Result<(), Rejection> {
+pub(super) fn check_rollout_can_go<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &ConfigNamespace,
+    next: Option<RolloutScope>,
+) -> ApplyResult<(), V> {
     let Some(rollout) = namespace.active_rollout() else {
         return Ok(());
     };
@@ -288,8 +308,8 @@ pub(super) fn check_rollout_can_go(namespace: &ConfigNamespace, next: Option<Rol
 
     match rollout.unfinished().find(|change| change.has_failed()) {
         Some(failed) => Err(Unsettled::in_rollout(&namespace.path, failed)
-            .refuse("removing the rollout would give a failed change to every application")),
-        None => Ok(()),
+            .refuse("removing the rollout would give a failed change to every application"))?,
+        None => check_delivers_no_trial(context, rollout.unfinished()),
     }
 }
 

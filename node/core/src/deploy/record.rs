@@ -52,9 +52,18 @@ impl<'a> DeployRecord<'a> {
         Ok(view.nonce(&self.nonce(APPLIED))?.is_some())
     }
 
-    /// Whether it carries a temporary value, which its delivery would make permanent.
-    pub(crate) fn is_trial<V: StateView>(self, view: &V) -> Result<bool, V::Error> {
-        Ok(view.nonce(&self.nonce(TRIAL))?.is_some())
+    /// Lists the deploys among `changes` that carry a temporary value, which their delivery would make permanent.
+    pub(crate) fn trials<V: StateView>(
+        view: &V,
+        changes: impl Iterator<Item = &'a HeldChange>,
+    ) -> Result<Vec<&'a HeldChange>, V::Error> {
+        let mut trials = Vec::new();
+        for change in changes.filter(|change| change.request_id.is_none()) {
+            let (namespace, index) = (&change.namespace, change.index);
+            let row = view.nonce(&Self { namespace, index }.nonce(TRIAL))?;
+            trials.extend(row.map(|_| change));
+        }
+        Ok(trials)
     }
 
     pub(crate) fn trial_row(self) -> Option<Change> {

@@ -113,10 +113,13 @@ impl<'a> NewDeploy<'a> {
         }
         let (deploy, conflicts) = deploys.prepare(&self.update, Some(self.attempt.user.to_owned()), now);
         let is_repeat = self.update.is_repeat && self.update.is_by_deployer && deploys.pending().is_some();
+        let is_untried = deploys.pending().is_some_and(|pending| !pending.has_failed);
         let arrival = match &surroundings {
             _ if deploys.is_in_effect(&deploy) => Arrival::InEffect,
             _ if !self.update.is_by_deployer && !self.is_detached => Arrival::AtOnce(OTHER_WRITER.to_owned()),
-            Ok(found) if is_repeat && is_abandoned(found, &name) => Arrival::AtOnce(NoCanary::OperatorDown.to_string()),
+            Ok(found) if is_repeat && is_untried && is_abandoned(found, &name) => {
+                Arrival::AtOnce(NoCanary::OperatorDown.to_string())
+            }
             _ if is_repeat => Arrival::StillPending,
             Ok(_) => Arrival::AtOnce("Confman's nodes do not answer".to_owned()),
             Err(cause) => Arrival::AtOnce(cause.clone()),

@@ -113,7 +113,7 @@ fn release(attempt: Attempt<'_>) -> Planned<'_> {
         return decided(admitted, None);
     }
     if !is_deploy {
-        finish_deploy(&mut admitted, |_| false);
+        finish_deploy(&mut admitted);
     }
     adoption::release_keeping_consent(&mut admitted.metadata);
     let (owner, name) = (
@@ -141,11 +141,14 @@ fn accept<'a>(
     }
     let update = deploys.interpret(&stored.metadata, attempted, attempt.manager);
     let Some(update) = update.filter(|update| !update.is_by_hand() || attempt.has_other_content()) else {
-        if annotation(&stored.metadata, PENDING_ANNOTATION).is_some() && !attempt.keeps_note() {
+        let is_discarded = annotation(&stored.metadata, PENDING_ANNOTATION).is_some() && !attempt.keeps_note();
+        if is_discarded {
             deploys.on(Event::Discarded);
         }
         deploys.write(&mut admitted);
-        return decided(admitted, None);
+        let kept = annotation(&admitted.metadata, PENDING_ANNOTATION).filter(|_| is_discarded);
+        let warning = kept.map(str::to_owned);
+        return decided(admitted, warning);
     };
     admitted.annotations_mut().remove(adoption::IGNORED_ANNOTATION);
     let is_undone = |phase: &Phase| update.is_by_deployer && matches!(phase, Phase::Undone(_));

@@ -72,7 +72,7 @@ pub(crate) struct Store {
 pub(crate) struct Rollout {
     pub is_running: bool,
     pub block: Option<String>,
-    /// Its revision, if only deploys are baking, and their pods are healthy or cannot be replaced.
+    /// Its revision, if only deploys and kill switches are baking, and their pods are healthy.
     pub endable_bake: Option<u64>,
 }
 
@@ -93,9 +93,10 @@ impl Store {
 impl Rollout {
     fn of(view: &RolloutView) -> Self {
         let mut baking = view.changes.iter().filter(|it| it.state == RolloutChangeState::Baking);
-        let is_unreviewed = baking.all(|change| change.request_id.is_none() && change.namespace == view.namespace);
+        // Nothing undoes a kill switch by itself, so its bake protects nothing.
+        let may_end = baking.all(|it| it.is_activation || (it.request_id.is_none() && it.namespace == view.namespace));
         let mut bake = view.attempt.iter().filter(|attempt| attempt.stage.is_none());
-        let can_end = is_unreviewed && bake.any(|bake| bake.ends_at.is_some() || view.blocked.is_some());
+        let can_end = may_end && bake.any(|bake| bake.ends_at.is_some());
         Self {
             is_running: view.attempt.is_some(),
             block: view.blocked.clone(),

@@ -16,8 +16,8 @@ use crate::config_map::adopted::overwritten_at;
 
 /// How long after a `ConfigMap` the workloads and other `ConfigMap`s of the same deploy usually arrive.
 const GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(10);
-/// By this time after a rollback, its grace period is over and the rollout has begun its restart.
-const RESTART_DELAY: SignedDuration = SignedDuration::from_secs(17);
+/// By this time after new content, the rollout has begun its restart.
+const RESTART_DELAY: SignedDuration = SignedDuration::from_secs(7);
 const FAST_POLL_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 const FAST_POLL_INTERVAL: Duration = Duration::from_secs(2);
 const BLOCK_POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -48,11 +48,13 @@ impl Planned {
     /// Workloads are polled. Changes of `ConfigMap`s and of the nodes' state trigger a reconcile.
     pub(crate) fn requeue(&self, now: Timestamp) -> Option<Duration> {
         let pending = self.deploys.pending();
-        let is_recent = pending.is_some_and(|pending| now.duration_since(pending.at) < FAST_POLL_PERIOD);
+        let is_recent = |time: Timestamp| now.duration_since(time) < FAST_POLL_PERIOD;
+        let is_new = pending.is_some_and(|pending| is_recent(pending.at));
         match pending.map(|pending| &pending.phase) {
             _ if self.deploys.is_blocked() => Some(BLOCK_POLL_INTERVAL),
-            Some(Phase::Waiting(None) | Phase::Updating) if is_recent => Some(FAST_POLL_INTERVAL),
+            Some(Phase::Waiting(None) | Phase::Updating) if is_new => Some(FAST_POLL_INTERVAL),
             Some(Phase::Waiting(_) | Phase::Updating | Phase::RollingOut) => Some(SLOW_POLL_INTERVAL),
+            None if self.deploys.restarting_since().is_some_and(is_recent) => Some(FAST_POLL_INTERVAL),
             None if self.deploys.restarting_since().is_some() => Some(SLOW_POLL_INTERVAL),
             Some(Phase::Undone(_)) | None => self.deploys.has_unrecorded().then_some(SLOW_POLL_INTERVAL),
         }
@@ -65,38 +67,55 @@ impl Planned {
 }
 
 pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
+    let now = observed.now;
     let mut plans: Vec<_> = observed.maps.iter().map(|map| follow(observed, map)).collect();
     let wanted: Vec<_> = plans.iter_mut().map(|it| it.deploys.wanted_digest()).collect();
-    for (found, planned) in observed.maps.iter().zip(&mut plans) {
+    let followed = snapshot(&plans);
+    for ((found, planned), own) in observed.maps.iter().zip(&mut plans).zip(&wanted) {
         let name = found.map.name_any();
         let users = Users::of(&name, &observed.users);
-        let files = observed.maps.iter().zip(&wanted);
-        let files = files.filter(|(other, _)| share_workload(observed, found, other));
-        let files: Vec<_> = files.map(|(_, digest)| digest).collect();
+        let files = (own, of_siblings(observed, found, &wanted));
         planned.combination = Digest::of_canonical(&(users.template_digests(), files));
-        planned
-            .deploys
-            .on(Event::CombinationSeen(planned.combination, observed.now));
-        follow_workloads(planned, &users, observed.now);
-        follow_block(planned, found.store.as_ref(), &users, observed.now);
+        planned.deploys.on(Event::CombinationSeen(planned.combination, now));
+        join_siblings(planned, &of_siblings(observed, found, &followed), now);
+        follow_workloads(planned, &users, now);
+        follow_block(planned, found.store.as_ref(), &users, now);
     }
-    let all: Vec<_> = plans.iter().map(|planned| planned.deploys.clone()).collect();
+    let all = snapshot(&plans);
     for (found, planned) in observed.maps.iter().zip(&mut plans) {
-        let is_sibling = |other: &ObservedMap| {
-            other.map.name_any() != found.map.name_any() && share_workload(observed, found, other)
-        };
-        let siblings = observed.maps.iter().zip(&all).filter(|(other, _)| is_sibling(other));
-        let siblings: Vec<_> = siblings.map(|(_, deploys)| deploys).collect();
+        let siblings = of_siblings(observed, found, &all);
         follow_siblings(planned, &siblings);
+        if planned.deploys.restarting_since() > found.deploys.restarting_since() {
+            planned.deploys.on(Event::RestartBegun(now));
+        }
         if let Some(store) = &found.store {
-            planned.request = next_request(&mut planned.deploys, store, &siblings, observed.now);
+            planned.request = next_request(&mut planned.deploys, store, &siblings, now);
             // A deploy that is staged now tests this combination.
-            planned
-                .deploys
-                .on(Event::CombinationSeen(planned.combination, observed.now));
+            planned.deploys.on(Event::CombinationSeen(planned.combination, now));
         }
     }
     plans
+}
+
+fn snapshot(plans: &[Planned]) -> Vec<Deploys> {
+    plans.iter().map(|planned| planned.deploys.clone()).collect()
+}
+
+/// `items` has one for each `ConfigMap`. Returns those of the others that share a workload with `found`.
+fn of_siblings<'a, T>(observed: &Observed, found: &ObservedMap, items: &'a [T]) -> Vec<&'a T> {
+    let is_sibling =
+        |other: &ObservedMap| other.map.name_any() != found.map.name_any() && share_workload(observed, found, other);
+    let siblings = observed.maps.iter().zip(items).filter(|(other, _)| is_sibling(other));
+    siblings.map(|(_, item)| item).collect()
+}
+
+/// The edits of one workload share their canary, since each may need the other.
+fn join_siblings(planned: &mut Planned, siblings: &[&Deploys], now: Timestamp) {
+    let waiting = siblings.iter().filter_map(|sibling| find_waiting(sibling));
+    for sibling in waiting.filter(|sibling| is_in_grace_period(sibling, now)) {
+        let is_deployed = !sibling.has_failed;
+        planned.deploys.on(Event::SiblingWaits { is_deployed, now });
+    }
 }
 
 fn share_workload(observed: &Observed, one: &ObservedMap, other: &ObservedMap) -> bool {
@@ -211,6 +230,7 @@ fn follow_block(planned: &mut Planned, store: Option<&Store>, users: &Users<'_>,
         return;
     };
     match pending {
+        Some(pending) if pending.has_failed => planned.deploys.on(Event::RetryBlocked(cause)),
         Some(pending) => planned.skip_canary(pending, &format!("it was blocked for two minutes: {cause}")),
         None => planned.deploys.on(Event::BakeSkipped),
     }
@@ -258,7 +278,8 @@ fn find_awaiting_rollout(deploys: &Deploys, now: Timestamp) -> Option<&Deploy> {
 fn follow_siblings(planned: &mut Planned, siblings: &[&Deploys]) {
     let mut applied = siblings.iter().filter_map(|sibling| sibling.applied());
     if let Some(waiting) = find_waiting(&planned.deploys).cloned()
-        && applied.any(|applied| is_in_grace_period(&waiting, applied.at))
+        && !waiting.has_failed
+        && applied.any(|applied| !applied.is_by_hand && is_in_grace_period(&waiting, applied.at))
     {
         planned.skip_canary(waiting, "another ConfigMap of the same deploy has changed at once");
     }

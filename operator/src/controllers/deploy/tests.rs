@@ -385,3 +385,73 @@ fn newer_deploy_ends_a_healthy_bake_and_takes_back_any_other() {
         assert_eq!(world.reconcile_after(10), request);
     }
 }
+
+/// Observes the objects that release 0.7.0 has left in one state, unless its `ConfigMap` is not adopted.
+fn observe_recording(path: &std::path::Path) -> Option<Observed> {
+    let file = std::fs::File::open(path).expect("a recording");
+    let objects: Vec<Value> = serde_json::from_reader(flate2::read::GzDecoder::new(file)).expect("objects");
+    let find_map = |name: &str| {
+        let mut maps = objects.iter().filter(|it| it["kind"] == "ConfigMap");
+        let found = maps.find(|it| it["metadata"]["name"] == name)?;
+        serde_json::from_value::<ConfigMap>(found.clone()).ok()
+    };
+    let owner = objects.iter().find(|it| it["kind"] == "ConfigNamespace")?;
+    let owner = serde_json::from_value(owner.clone()).expect("a namespace");
+    let map = find_map("web-files").filter(|map| adoption::is_adopted(&map.metadata))?;
+    let mut users = Vec::new();
+    for kind in ["Deployment", "Pod"] {
+        let listed = objects.iter().filter(|it| it["kind"] == kind);
+        users.extend(listed.map(|it| User::new(kind, serde_json::from_value(it.clone()).expect("an object"))));
+    }
+    let found = ObservedMap {
+        deploys: Deploys::read(&map).expect("it is readable"),
+        backup: Backup(find_map("web-files-adoption")),
+        standing: Standing::of(&owner, &map),
+        store: None,
+        map,
+    };
+    Some(Observed {
+        maps: vec![found],
+        users,
+        now: Timestamp::MAX - SignedDuration::from_hours(1),
+        ..Observed::default()
+    })
+}
+
+#[test]
+fn every_state_of_release_0_7_keeps_its_content_and_its_edit() {
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../e2e/testdata/0.7.0/deploys");
+    let paths = std::fs::read_dir(folder).expect("the recordings");
+    let paths = paths.map(|entry| entry.expect("a file").path());
+    let describe = |map: &ConfigMap| {
+        let deploys = Deploys::read(map).expect("it is readable");
+        let copy = deploys
+            .pending()
+            .map(|it| plan_copy(map, &it.copy_name("web-files"), None));
+        let edit = copy.and_then(|copy| copy.into_map()?.data);
+        // These two decide whether the pods restart.
+        let restarts = (deploys.applied().map(|it| it.id.clone()), deploys.restarting_since());
+        let state = adoption::deploy_status(&map.metadata).map(|status| status.state);
+        (map.data.clone(), edit, restarts, state)
+    };
+    let mut checked = 0;
+    for (observed, path) in paths.filter_map(|path| observe_recording(&path).zip(Some(path))) {
+        let (found, mut planned) = (&observed.maps[0], plan(&observed).remove(0));
+        let mut upgraded = found.map.clone();
+        planned.deploys.store(&mut upgraded);
+        if found.standing.is_overwritten {
+            // The merge brings back the hotfix that the deploy has overwritten.
+            let [merged, deployed] = [&upgraded, &found.map].map(|map| json!(map.data).to_string());
+            assert_eq!(
+                merged,
+                deployed.replace("$fix unfixed", "$fix fixed"),
+                "{}",
+                path.display()
+            );
+        } else {
+            assert_eq!(describe(&upgraded), describe(&found.map), "{}", path.display());
+        }
+        checked += 1;
+    }
+    assert!(checked > 20, "{checked}");
+}

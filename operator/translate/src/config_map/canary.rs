@@ -30,6 +30,8 @@ pub enum NoCanary {
     NoPodAdmission,
     #[error("{0} is already being updated")]
     Updating(WorkloadRef),
+    #[error("{0} is paused, or has a partition or OnDelete, so a restart would not reach all of its pods")]
+    NotReplacing(WorkloadRef),
     #[error("{0} has no ready pod")]
     NoReadyPod(WorkloadRef),
     #[error("Confman cannot see the pod template of {0}")]
@@ -73,6 +75,9 @@ impl Surroundings {
             return Ok(earlier.templates.clone());
         }
         for workload in &users.workloads {
+            if workload.update_blocker().is_some() {
+                return Err(NoCanary::NotReplacing(workload.reference()));
+            }
             // Its new template may be part of this deploy, and have been applied first.
             if workload.replicas().is_updating() && !is_only_restarting(owner, workload) {
                 return Err(NoCanary::Updating(workload.reference()));

@@ -89,7 +89,7 @@ pub struct Deploy {
     /// The pod templates from before it.
     pub templates: Templates,
     pub phase: Phase,
-    /// Whether it has been undone, with the combination that it has `tried`.
+    /// Whether it has been undone. Only a canary or a later deploy then releases it, and no restart or block does.
     pub has_failed: bool,
     /// Identifies the pod templates and all files of its workloads, as its canary has tested them.
     pub tried: Option<Digest>,
@@ -191,6 +191,8 @@ struct Unrecorded {
 pub struct Applied {
     pub id: String,
     pub at: Timestamp,
+    #[serde(default)]
+    pub is_by_hand: bool,
 }
 
 /// The manifest to which a rollback would return.
@@ -381,8 +383,15 @@ impl Deploys {
     }
 
     /// Returns `pending` on top of a later `hand_edit`, which wins over it and leads to the values `permanent`.
-    fn rebase(&mut self, pending: Deploy, hand_edit: &Edit, permanent: &Files) -> Deploy {
+    fn rebase(&mut self, mut pending: Deploy, hand_edit: &Edit, permanent: &Files) -> Deploy {
         let wanted = self.outcome(&pending).permanent;
+        if hand_edit.keys().any(|key| pending.edit.contains_key(key)) {
+            // What the nodes have of it would win over the hand edit.
+            pending.id = new_id(&(&pending.id, hand_edit), pending.at);
+            if pending.phase == Phase::RollingOut {
+                pending.phase = Phase::Waiting(None);
+            }
+        }
         Deploy {
             edit: edit_between(permanent, &self.known.merge(hand_edit, &wanted, Winner::Edit).files),
             manifest: self.known.merge(hand_edit, &pending.manifest, Winner::Edit).files,
@@ -515,6 +524,7 @@ impl Deploys {
                 restarted_templates,
             });
         }
+        let is_by_hand = deploy.hand_edit.is_some();
         let beside = self.pending.take().zip(deploy.hand_edit);
         self.pending = beside.map(|(pending, edit)| self.rebase(pending, &edit, &outcome.permanent));
         self.block = None;
@@ -530,6 +540,7 @@ impl Deploys {
             self.applied = Some(Applied {
                 id: deploy.id.clone(),
                 at: deploy.at,
+                is_by_hand,
             });
         }
         // This deploy builds on the one that is baking.

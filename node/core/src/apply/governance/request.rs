@@ -53,7 +53,11 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
         && context.has(Feature::UnsettledChanges)
         && change.scope != SettingsScope::Deletion
     {
-        check_rollout_can_go(current, change.applied_to(&current.settings).safeguards().scope())?;
+        check_rollout_can_go(
+            context,
+            current,
+            change.applied_to(&current.settings).safeguards().scope(),
+        )?;
     }
     let id = new_request_id(context)?;
     let identity = &context.cluster()?.identity;

@@ -62,7 +62,7 @@ pub(in crate::apply) fn with_scope<V: StateView>(
     namespace: &ConfigNamespace,
     scope: Option<RolloutScope>,
 ) -> ApplyResult<Rollout, V> {
-    check_rollout_can_go(namespace, scope)?;
+    check_rollout_can_go(context, namespace, scope)?;
     let mut rollout = match (scope, namespace.active_rollout()) {
         (Some(scope), Some(rollout)) => Rollout {
             scope,

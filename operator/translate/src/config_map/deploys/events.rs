@@ -36,6 +36,13 @@ pub enum Event<'a> {
     TemplateRolledBack(Timestamp),
     /// At this time, the pod templates and the files of the pending deploy's workloads are this combination.
     CombinationSeen(Digest, Timestamp),
+    /// At this time, another `ConfigMap` of the same workloads begins to wait for a canary, which must test both. A deployer
+    /// has written that one, or else it is tried again.
+    SiblingWaits { is_deployed: bool, now: Timestamp },
+    /// The pending deploy has failed before, and its rollout has been blocked for too long with this cause.
+    RetryBlocked(String),
+    /// The operator begins to restart the pods at this time.
+    RestartBegun(Timestamp),
     /// Someone has asked to drop the pending deploy.
     Discarded,
     /// At this time, the rollout is blocked with this cause, or is not.
@@ -75,7 +82,18 @@ impl Deploys {
                     .take_if(|pending| !is_accepted && pending.phase != Phase::Updating);
             }
             Event::Postponed(deploy, templates) => self.pending = Some(Deploy { templates, ..deploy }),
-            Event::Discarded => self.pending = None,
+            // The pods of a new template may need it.
+            Event::Discarded => drop(self.pending.take_if(|pending| pending.phase != Phase::Updating)),
+            Event::SiblingWaits { is_deployed, now } => self.join_sibling(is_deployed, now),
+            Event::RetryBlocked(cause) => {
+                // Under another ID, the nodes' rollout no longer decides on it, and is withdrawn.
+                self.try_again(self.block.as_ref().map(Block::end).unwrap_or_default());
+                self.enter(Phase::Undone(format!(
+                    "it has failed before, and its next canary was blocked: {cause}"
+                )));
+                self.block = None;
+            }
+            Event::RestartBegun(now) => self.restarting_since = Some(now),
             Event::LetThrough(deploy) if self.undoes_restart(&deploy) => self.apply(deploy, Pods::Restart),
             Event::LetThrough(deploy) | Event::Finished(deploy) => self.apply(deploy, Pods::Keep),
             Event::ContentChanged => self.settle(),
@@ -153,11 +171,25 @@ impl Deploys {
             id: new_id(&pending.id, now),
             edit: self.outcome(&pending).edit,
             phase: Phase::Waiting(None),
-            has_failed: false,
             tried: None,
             at: now,
             ..pending
         });
+    }
+
+    fn join_sibling(&mut self, is_deployed: bool, now: Timestamp) {
+        let is_undone = self.pending.iter().any(|it| matches!(it.phase, Phase::Undone(_)));
+        if is_undone || self.is_pending_staged() {
+            self.try_again(now);
+        }
+        // The deployer has this edit in its manifests, and may restart the pods for both.
+        if let Some(pending) = self
+            .pending
+            .as_mut()
+            .filter(|it| is_deployed && it.phase != Phase::Updating)
+        {
+            pending.has_failed = false;
+        }
     }
 
     /// A canary tests one combination, and says nothing of any other.
@@ -182,16 +214,17 @@ impl Deploys {
         });
     }
 
-    /// Ends a trial once it has passed its stages, or once one of its temporary values has ended.
+    /// Ends a trial once it has passed its stages. A deploy is staged again if a temporary value of its files begins or ends.
     fn follow_trial(&mut self, for_all: &Content, temporary: &Content, now: Timestamp) {
-        let running = self.pending.clone().filter(|it| self.is_on_trial() && !it.has_failed);
-        let Some((pending, staged)) = running.zip(self.staged.clone()) else {
+        let is_running = |pending: &Deploy| self.is_pending_staged() && !matches!(pending.phase, Phase::Undone(_));
+        let Some((pending, staged)) = self.pending.clone().filter(is_running).zip(self.staged.clone()) else {
             return;
         };
         let for_all = self.known.add(for_all.clone());
-        if staged.trial.iter().all(|(key, file)| for_all.get(key) == Some(file)) {
-            self.apply(Deploy { at: now, ..pending }, Pods::Restart);
-        } else if !staged.trial.keys().all(|key| temporary.contains_key(key)) {
+        let covered = pending.edit.keys().filter(|key| temporary.contains_key(*key));
+        if self.is_on_trial() && staged.trial.iter().all(|(key, file)| for_all.get(key) == Some(file)) {
+            self.apply(pending, Pods::Restart);
+        } else if !covered.eq(staged.trial.keys()) {
             self.try_again(now);
         }
     }

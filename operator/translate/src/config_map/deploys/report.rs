@@ -98,10 +98,16 @@ pub(super) fn describe_pending_edit(pending: &Deploy, map: &ObjectMeta) -> Strin
         Phase::Updating => "is held back until the pods of the old template are gone".to_owned(),
         Phase::Waiting(_) | Phase::RollingOut => "is held back until it has passed its canary".to_owned(),
     };
+    let way_out = if pending.phase == Phase::Updating {
+        "To take it back, roll the release back".to_owned()
+    } else {
+        format!(
+            "Discard it until the next deploy with `kubectl -n {namespace} annotate configmap {name} {PENDING_ANNOTATION}-`"
+        )
+    };
     escape_unprintable(&format!(
         "An edit of {keys} {}. This ConfigMap has the content from before it. Show the edit with `kubectl -n {namespace} get \
-         configmap {} -o yaml`. Discard it until the next deploy with `kubectl -n {namespace} annotate configmap {name} \
-         {PENDING_ANNOTATION}-`",
+         configmap {} -o yaml`. {way_out}",
         state.replace('`', "'"),
         pending.copy_name(name)
     ))

@@ -8,10 +8,11 @@ use super::moving::{MovingRollout, refuse};
 use super::outcome;
 use super::retry::check_not_frozen;
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyResult, Context, check_kubernetes_name, check_length, invalid_field};
+use crate::apply::context::{ApplyError, ApplyResult, Context, check_kubernetes_name, check_length, invalid_field};
 use crate::apply::journal::AuditEventBuilder;
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
+use crate::deploy::DeployRecord;
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::{MoveRollout, RolloutResult, RolloutStep};
@@ -71,11 +72,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             if position? < moving.plan.stages.len() {
                 Err(refuse("the bake has not begun"))?;
             }
-            let description = moving.accept(&moving.rollout.running());
-            for (index, result) in results {
-                moving.qualify_outcome(*index, *result);
-            }
-            description
+            end_bake(&mut moving, results)?
         }
         RolloutStep::Blame { changes, cause } => blame(&mut moving, changes, cause, command.batch.as_ref())?,
         RolloutStep::Requeue { cause } => {
@@ -120,6 +117,26 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         &command.namespace,
     );
     moving.finish(Some((event, description)))
+}
+
+/// Accepts the running changes. A trial gets this far only if the operator has lost track of it, as after a restore.
+fn end_bake<V: StateView>(
+    moving: &mut MovingRollout<'_, '_, V>,
+    results: &[(u64, RolloutResult)],
+) -> ApplyResult<String, V> {
+    let running = moving.rollout.changes.iter().filter(|change| change.is_running());
+    let trials = DeployRecord::trials(moving.context.view, running).map_err(ApplyError::Storage)?;
+    let trials: BTreeSet<_> = trials.into_iter().map(|trial| trial.index).collect();
+    if !trials.is_empty() {
+        let description = moving.fail(&trials, "it has only tested a deploy together with a temporary value")?;
+        moving.rollout.step_back(moving.context.position.index);
+        return Ok(description);
+    }
+    let description = moving.accept(&moving.rollout.running());
+    for (index, result) in results {
+        moving.qualify_outcome(*index, *result);
+    }
+    Ok(description)
 }
 
 /// Fails the running changes. Activations are blamed only if nothing else is running, and otherwise go on.

@@ -9,9 +9,9 @@ use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::failures::FailureRecords;
 use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::staging::put_rollout;
+use crate::apply::unsettled::check_delivers_no_trial;
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
-use crate::deploy::DeployRecord;
 use crate::effect::inheriting_descendants;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, iter_lineage};
@@ -255,21 +255,6 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         description
     }
 
-    fn check_delivers_no_trial(&self) -> ApplyResult<(), V> {
-        for change in self.delivered.iter().filter(|change| change.request_id.is_none()) {
-            let (namespace, index) = (&change.namespace, change.index);
-            let is_trial = DeployRecord { namespace, index }.is_trial(self.context.view);
-            if is_trial.map_err(ApplyError::Storage)? {
-                Err(refuse(format!(
-                    "{} tests a deploy together with a temporary value, which it must not make permanent; the operator \
-                     delivers that deploy after its last stage, or you can abort it",
-                    change.name()
-                )))?;
-            }
-        }
-        Ok(())
-    }
-
     /// Ends the hidden changes that can no longer return, because a delivered change has replaced what hid them.
     fn end_hidden_changes(&mut self) -> Result<(), V::Error> {
         if self.delivered.is_empty() || !self.context.has(Feature::HiddenChanges) {
@@ -419,7 +404,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     /// Stores the rollout. Its audit `event` also wakes the readers that wait for a change.
     pub(super) fn finish(mut self, event: Option<(AuditEventBuilder, String)>) -> ApplyResult<StateUpdate, V> {
-        self.check_delivers_no_trial()?;
+        check_delivers_no_trial(self.context, self.delivered.iter())?;
         self.end_hidden_changes().map_err(ApplyError::Storage)?;
         let outcome = Outcome::RolloutMoved {
             revision: self.rollout.revision,

@@ -103,14 +103,6 @@ fn undone_edit_is_in_progress_again_with_a_new_template() {
 }
 
 #[test]
-fn paused_workload_stalls_a_bake() {
-    let mut objects = Recording::of("baking");
-    objects.assert_judged(Outcome::InProgress, "(RollingOut)");
-    objects.web()["spec"]["paused"] = json!(true);
-    objects.assert_judged(Outcome::Stalled, "while it is paused");
-}
-
-#[test]
 fn pods_from_before_a_deploy_without_a_canary_are_named() {
     Recording::of("repaired").assert_judged(Outcome::InEffect, "-n team-wq6ts rollout restart deployment/web");
     for state in ["updated", "delivered"] {

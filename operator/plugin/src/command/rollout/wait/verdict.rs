@@ -121,7 +121,6 @@ impl Usage<'_> {
                 let has_new_template = self.users.progress(&pending) != Progress::NoNewTemplate;
                 has_new_template.then(|| self.judge_update(&pending))
             }
-            (Some(DeployState::RollingOut), None) => Some((Outcome::Stalled, self.describe_blocked_restarts()?)),
             _ if judge_state(state) == Outcome::InEffect => Some((Outcome::InEffect, self.describe_old_pods()?)),
             _ => None,
         }
@@ -161,14 +160,6 @@ impl Usage<'_> {
         let is_new = |pod: &User| revision_of(pod) == revision_of(newest) && pod.config_maps.contains(&copy);
         let crashing = pods.iter().find(|pod| is_new(pod) && is_crashing(pod, pending.at))?;
         Some(format!("pod {} keeps crashing", crashing.object.name_any()))
-    }
-
-    /// Returns `None` unless all restarts that are left are those of workloads which do not replace their pods.
-    fn describe_blocked_restarts(&self) -> Option<Vec<String>> {
-        let workloads = &self.users.workloads;
-        let blocked: Vec<_> = workloads.iter().filter(|it| it.update_blocker().is_some()).collect();
-        (!blocked.is_empty() && !workloads.iter().any(is_replacing_pods))
-            .then(|| blocked.into_iter().map(describe_replicas).collect())
     }
 
     /// Names the pods that have run since before the last deploy that got no canary.

@@ -356,14 +356,16 @@ impl Confman {
             .map(|map| map.metadata.clone())
             .collect();
         for AbandonedCopy { name, original, .. } in release::find_abandoned(&maps, &[]) {
-            self.delete_unless_used(kubernetes, &name);
-            let [copy, original] = [&name, &original].map(|name| kubernetes.config_maps.get(name).cloned());
-            let Some((copy, mut original)) = copy.zip(original) else {
-                continue;
-            };
-            if release::finish_deploy(&mut original, |used| used == name) {
+            let mut original = kubernetes.config_maps.get(&original).cloned();
+            if let Some(original) = &mut original
+                && release::finish_deploy(original)
+            {
                 self.write(kubernetes, ConfigMapWrite::store(original.clone()));
             }
+            self.delete_unless_used(kubernetes, &name);
+            let Some((copy, original)) = kubernetes.config_maps.get(&name).cloned().zip(original) else {
+                continue;
+            };
             self.untested
                 .extend(release::has_untested_values(&copy, &original).then(|| name.clone()));
             self.write(

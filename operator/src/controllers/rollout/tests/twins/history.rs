@@ -134,6 +134,10 @@ impl History {
             ["until", state] => {
                 self.wait_until(|history| history.confman_state().contains(state));
             }
+            ["still-undone"] => {
+                self.settle();
+                oracle::judge_undone(&self.adopted, &mut self.expected);
+            }
             ["within", seconds] => {
                 self.wait(number(seconds));
                 oracle::judge(&self.adopted, &self.plain, &mut self.expected);

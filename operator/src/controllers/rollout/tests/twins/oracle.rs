@@ -27,6 +27,8 @@ pub(super) enum Fault {
     StalePods,
     HotfixMissing,
     SwitchWrong,
+    /// A typo that had been undone has reached a pod or its `ConfigMap`.
+    TypoReleased,
     /// The `ConfigNamespace` is deleted, and a copy stays that no pod needs.
     CopyLeftBehind,
 }
@@ -81,6 +83,17 @@ pub(super) fn judge(adopted: &Twin, plain: &Twin, expected: &mut Expectations) {
                 expected,
             );
         }
+    }
+}
+
+pub(super) fn judge_undone(twin: &Twin, expected: &mut Expectations) {
+    for deployment in twin.kubernetes.deployments.values() {
+        let template = &deployment.spec.template;
+        let is_good = read_now(twin, template).is_some_and(|it| application::can_run(&template.image, &it));
+        expected.report_if(
+            !is_good || !deployment.pods.iter().all(Pod::is_ready),
+            Fault::TypoReleased,
+        );
     }
 }
 
