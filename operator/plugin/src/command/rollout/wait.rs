@@ -32,6 +32,7 @@ const PAUSE_FACTOR: u32 = 4;
 
 pub(super) async fn run(connection: &Connection, name: Option<&str>, timeout: Option<Duration>) -> Result<(), Failure> {
     let object = Box::pin(find_object(connection, name)).await?;
+    let began_at = jiff::Timestamp::now();
     let hint = "\nThe deploy goes on; run this again to keep waiting";
     let waiting = with_progress(timeout, hint, async |progress| {
         let (mut history, mut may_list) = (History::default(), true);
@@ -40,7 +41,9 @@ pub(super) async fn run(connection: &Connection, name: Option<&str>, timeout: Op
             let message = match Box::pin(read_config_maps(connection, &object)).await {
                 Ok(maps) => {
                     let listed = list_users(connection, &mut may_list).await;
-                    let verdicts = maps.iter().map(|map| Verdict::of(&object, map, listed.as_deref()));
+                    let verdicts = maps
+                        .iter()
+                        .map(|map| Verdict::of(&object, map, listed.as_deref(), began_at));
                     let verdicts: Vec<_> = verdicts.collect();
                     match history.assess(&verdicts, polled_at) {
                         ControlFlow::Break(result) => return result.map(|()| verdicts),

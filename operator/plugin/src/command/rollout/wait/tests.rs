@@ -38,7 +38,8 @@ impl Recording {
             let objects = self.0.iter().filter(|it| it["kind"] == kind);
             listed.extend(objects.map(|it| User::new(kind, from_value(it.clone()).expect("an object"))));
         }
-        Verdict::of(&owner, &map, may_list.then_some(listed.as_slice()))
+        let began_at = "2027-01-02T18:33:59Z".parse().expect("a time");
+        Verdict::of(&owner, &map, may_list.then_some(listed.as_slice()), began_at)
     }
 
     #[track_caller]
@@ -81,6 +82,7 @@ fn release_fails_only_by_crashes_of_its_own_template() {
     let (old_pod, new_pod) = ("web-c89d4cf69-5trmk", "web-6c89d9b9d9-42nj2");
     for (pod, started_at, updated, outcome) in [
         (new_pod, "2027-01-02T18:34:00Z", 1, Outcome::Failing),
+        (new_pod, "2027-01-02T18:33:58Z", 1, Outcome::InProgress),
         (new_pod, "2027-01-02T18:33:00Z", 1, Outcome::InProgress),
         (new_pod, "2027-01-02T18:34:00Z", 0, Outcome::InProgress),
         (old_pod, "2027-01-02T18:34:00Z", 1, Outcome::InProgress),

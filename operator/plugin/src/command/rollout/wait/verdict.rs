@@ -55,8 +55,8 @@ pub(super) struct Verdict {
 }
 
 impl Verdict {
-    /// `users` is `None` if they could not be listed.
-    pub(super) fn of(owner: &ConfigNamespace, map: &ConfigMap, users: Option<&[User]>) -> Self {
+    /// `users` is `None` if they could not be listed. The wait has begun at `began_at`.
+    pub(super) fn of(owner: &ConfigNamespace, map: &ConfigMap, users: Option<&[User]>, began_at: Timestamp) -> Self {
         let config_map = map.name_any();
         let is_unmerged = Standing::as_accepted(owner, map).has_unmerged_deploy();
         // The marks of an unmerged deploy still describe the one before it.
@@ -65,6 +65,7 @@ impl Verdict {
         let usage = users.map(|all| Usage {
             map,
             all,
+            began_at,
             users: Users::of(&config_map, all),
         });
         let (outcome, notes) = if is_unmerged {
@@ -110,6 +111,7 @@ struct Usage<'a> {
     /// Those of the whole Kubernetes namespace.
     all: &'a [User],
     users: Users<'a>,
+    began_at: Timestamp,
 }
 
 impl Usage<'_> {
@@ -158,7 +160,9 @@ impl Usage<'_> {
         let newest = pods.iter().max_by_key(|pod| creation_second(pod))?;
         let copy = pending.copy_name(&self.map.name_any());
         let is_new = |pod: &User| revision_of(pod) == revision_of(newest) && pod.config_maps.contains(&copy);
-        let crashing = pods.iter().find(|pod| is_new(pod) && is_crashing(pod, pending.at))?;
+        // The deploy may have fixed another `ConfigMap`, which a pod in back-off has yet to read.
+        let since = pending.at.max(self.began_at);
+        let crashing = pods.iter().find(|pod| is_new(pod) && is_crashing(pod, since))?;
         Some(format!("pod {} keeps crashing", crashing.object.name_any()))
     }
 
