@@ -18,6 +18,8 @@ use crate::config_map::adopted::overwritten_at;
 const GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(10);
 /// By this time after new content, the rollout has begun its restart.
 const RESTART_DELAY: SignedDuration = SignedDuration::from_secs(7);
+/// A rollout usually starts by this time after a deploy. Noting a block earlier would cost each deploy two more writes.
+const START_DELAY: SignedDuration = SignedDuration::from_secs(25);
 const FAST_POLL_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 const FAST_POLL_INTERVAL: Duration = Duration::from_secs(2);
 const BLOCK_POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -224,7 +226,7 @@ fn follow_workloads(planned: &mut Planned, users: &Users<'_>, now: Timestamp) {
 fn follow_block(planned: &mut Planned, store: Option<&Store>, users: &Users<'_>, now: Timestamp) {
     let pending = find_awaiting_rollout(&planned.deploys, now).cloned();
     let needs_rollout = pending.is_some() || planned.deploys.is_baking();
-    let cause = find_block(store, pending.as_ref()).filter(|_| needs_rollout && !users.has_unready_canary());
+    let cause = find_block(store, pending.as_ref(), now).filter(|_| needs_rollout && !users.has_unready_canary());
     planned.deploys.on(Event::BlockSeen(cause, now));
     let Some(cause) = planned.deploys.find_lasting_block(now) else {
         return;
@@ -237,7 +239,7 @@ fn follow_block(planned: &mut Planned, store: Option<&Store>, users: &Users<'_>,
 }
 
 /// Returns why no stage or bake is making progress. A slow canary and a stage that waits for a reviewer are progress.
-fn find_block(store: Option<&Store>, pending: Option<&Deploy>) -> Option<String> {
+fn find_block(store: Option<&Store>, pending: Option<&Deploy>, now: Timestamp) -> Option<String> {
     let Some(Store { rollout, .. }) = store else {
         return Some("the nodes do not answer".to_owned());
     };
@@ -247,6 +249,7 @@ fn find_block(store: Option<&Store>, pending: Option<&Deploy>) -> Option<String>
     match pending.map(|pending| &pending.phase) {
         Some(Phase::Waiting(Some(Obstacle::Temporary(cause)))) => Some(cause.clone()),
         Some(Phase::Waiting(None)) => None,
+        Some(_) if pending.is_some_and(|pending| now.duration_since(pending.at) < START_DELAY) => None,
         Some(_) | None => Some("its rollout has not started".to_owned()),
     }
 }
