@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use confman_crds::{ROLLOUT_RESTART_ANNOTATION, WorkloadKind};
-use confman_translate::workload::Workload;
+use confman_translate::workload::{TEMPLATE_HASH_LABEL, Workload};
 use k8s_openapi::api::apps::v1::{ControllerRevision, ReplicaSet};
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use kube::api::{ApiResource, DynamicObject, ListParams};
@@ -17,8 +17,6 @@ use crate::names::is_valid_object_name;
 /// The API server waits two seconds for the whole review.
 const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 const REVISION_ANNOTATION: &str = "deployment.kubernetes.io/revision";
-/// A `ReplicaSet` adds this label to the pod template of its Deployment.
-const HASH_LABEL: &str = "pod-template-hash";
 
 /// Returns `None` for any other update.
 pub(super) async fn warning(client: &Client, request: &AdmissionRequest<'_>, kind: WorkloadKind) -> Option<String> {
@@ -62,7 +60,7 @@ fn read_if_only_restart_changes(request: &AdmissionRequest<'_>, kind: WorkloadKi
 /// Removes what the operator and Kubernetes add to a deployer's pod template.
 fn as_deployed(mut template: PodTemplateSpec) -> PodTemplateSpec {
     let metadata = template.metadata.get_or_insert_default();
-    metadata.labels.get_or_insert_default().remove(HASH_LABEL);
+    metadata.labels.get_or_insert_default().remove(TEMPLATE_HASH_LABEL);
     let annotations = metadata.annotations.get_or_insert_default();
     annotations.remove(ROLLOUT_RESTART_ANNOTATION);
     template

@@ -55,8 +55,8 @@ pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Pr
     });
     if deploys.write(desired) == Stored::Nothing && (deploys.has_unrecorded() || deploys.pending().is_some()) {
         return Err(Reason::TooLarge.with(format!(
-            "ConfigMap {} keeps its content, because its annotations have no room for the deploy that the published values \
-             would replace. End the temporary change of that file, or publish the deployed file",
+            "ConfigMap {} keeps its content, because its annotations have no room for the deploy that the \
+             published values would replace. End the temporary change of that file, or publish the deployed file",
             existing.name_any()
         )));
     }

@@ -22,7 +22,8 @@ use crate::config_map::copies::CopyKind;
 pub use crate::config_map::deploys::edits::{
     IGNORED_ANNOTATION, IgnoredChange, forget_published_changes, ignored_changes, last_deployed, record_ignored_changes,
 };
-pub use crate::config_map::deploys::report::{DeployPreview, deploy_status, list_keys, preview_deploy};
+pub use crate::config_map::deploys::note::list_keys;
+pub use crate::config_map::deploys::report::{DeployPreview, deploy_status, preview_deploy};
 use crate::config_map::deploys::{self, Deploys, baseline};
 use crate::config_map::{BASELINE_ANNOTATION, annotation, copy_content};
 pub use crate::config_map::{

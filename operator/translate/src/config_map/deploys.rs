@@ -12,6 +12,7 @@ mod events;
 mod files;
 pub mod helm;
 mod manifest;
+pub(crate) mod note;
 pub(crate) mod report;
 #[cfg(test)]
 mod tests;
@@ -31,7 +32,7 @@ pub use self::events::Event;
 pub use self::files::Content;
 use self::files::{Edit, Files, KnownFiles, Patch, Winner, edit_between, join};
 pub use self::manifest::{Update, is_deployer};
-pub use self::report::PENDING_ANNOTATION;
+pub use self::note::PENDING_ANNOTATION;
 use super::copies::CopyKind;
 use crate::text::short_digest;
 

@@ -8,8 +8,10 @@ use kube::api::ObjectMeta;
 /// The labels by which a `ReplicaSet` is named, with the kind of its owner.
 const REPLICA_SET_LABELS: [(&str, &str); 2] = [
     ("rollouts-pod-template-hash", "Rollout"),
-    ("pod-template-hash", "Deployment"),
+    (TEMPLATE_HASH_LABEL, "Deployment"),
 ];
+/// A `ReplicaSet` adds this label to the pod template of its Deployment.
+pub const TEMPLATE_HASH_LABEL: &str = "pod-template-hash";
 const REVISION_LABEL: &str = "controller-revision-hash";
 
 /// The controller of a pod, or for a `ReplicaSet` the controller of that.

@@ -75,9 +75,9 @@ pub(super) fn may_join(
         ""
     };
     notes.push(format!(
-        "a restart of {workload} means downtime, because {cause}. So it joins no rollout: Confman never restarts it, and \
-         it gets each change as in plain Kubernetes. For a canary, onboard it again with two replicas and a rolling \
-         update{reload}, or with --restart to accept the downtime"
+        "a restart of {workload} means downtime, because {cause}. So it joins no rollout: Confman never restarts \
+         it, and it gets each change as in plain Kubernetes. For a canary, onboard it again with two replicas and a \
+         rolling update{reload}, or with --restart to accept the downtime"
     ));
     false
 }

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::files::{Content, Edit, FileId, Files, KnownFiles, content_of};
 use super::helm::Signal;
 use super::manifest::{CLIENT_SIDE_APPLY, HELM};
-use super::report::{PENDING_ANNOTATION, describe_pending_edit};
+use super::note::{PENDING_ANNOTATION, describe_pending_edit};
 use super::{Deploy, Deploys, baseline};
 use crate::config_map::{
     BASELINE_ANNOTATION, LAST_APPLIED_ANNOTATION, annotation, consents_to, content_digest, import_command,

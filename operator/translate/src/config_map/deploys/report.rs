@@ -6,13 +6,10 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::edits::{IGNORED_ANNOTATION, read_ignored_changes};
+use super::note::list_keys;
 use super::{Deploy, Deploys, Obstacle, Phase, Update};
 use crate::config_map::{consents_to, import_command};
 use crate::text::escape_unprintable;
-
-/// Says in plain text that the content lacks an edit. Removing it discards that edit.
-pub const PENDING_ANNOTATION: &str = "confman.io/pending-edit";
-const MAX_KEYS_IN_MESSAGE: usize = 5;
 
 /// What a deploy would make of a `ConfigMap` that accepts it.
 #[derive(Clone, Debug)]
@@ -79,38 +76,6 @@ pub fn deploy_status(metadata: &ObjectMeta) -> Option<DeployStatus> {
         state,
         message: escape_unprintable(&message),
     })
-}
-
-/// Names the first of `keys`.
-pub fn list_keys(keys: &[String]) -> String {
-    let shown = keys.iter().take(MAX_KEYS_IN_MESSAGE);
-    let mut names: Vec<_> = shown.map(|key| format!("{key:.253}")).collect();
-    names.extend((keys.len() > MAX_KEYS_IN_MESSAGE).then(|| "more".to_owned()));
-    names.join(", ")
-}
-
-/// Words [`PENDING_ANNOTATION`].
-pub(super) fn describe_pending_edit(pending: &Deploy, map: &ObjectMeta) -> String {
-    let [namespace, name] = [&map.namespace, &map.name].map(|it| it.as_deref().unwrap_or_default());
-    let keys = list_keys(&pending.edit.keys().cloned().collect::<Vec<_>>());
-    let state = match &pending.phase {
-        Phase::Undone(cause) | Phase::Waiting(Some(Obstacle::Refusal(cause))) => format!("was undone: {cause:.300}"),
-        Phase::Updating => "is held back until the pods of the old template are gone".to_owned(),
-        Phase::Waiting(_) | Phase::RollingOut => "is held back until it has passed its canary".to_owned(),
-    };
-    let way_out = if pending.phase == Phase::Updating {
-        "To take it back, roll the release back".to_owned()
-    } else {
-        format!(
-            "Discard it until the next deploy with `kubectl -n {namespace} annotate configmap {name} {PENDING_ANNOTATION}-`"
-        )
-    };
-    escape_unprintable(&format!(
-        "An edit of {keys} {}. This ConfigMap has the content from before it. Show the edit with `kubectl -n {namespace} get \
-         configmap {} -o yaml`. {way_out}",
-        state.replace('`', "'"),
-        pending.copy_name(name)
-    ))
 }
 
 fn describe(deploys: &Deploys, import: &str) -> Option<(DeployState, String)> {

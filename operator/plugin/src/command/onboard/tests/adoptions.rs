@@ -309,7 +309,7 @@ fn restart_with_downtime_is_turned_on_only_on_request() {
 fn sharer_with_downtime_stays_out_of_the_rollout() {
     let mut objects = Objects::new().at_version_6();
     objects.add_sharer("StatefulSet", &json!({"name": "db"}));
-    objects.finish_adoption(&format!("{ADOPT} --restart"));
+    objects.finish_adoption("/teams/shop deployment/web --editors devs --adopt --restart");
     let expected = json!([{"kind": "Deployment", "name": "web"}]);
     assert_eq!(objects.spec()["rollout"]["stages"][0]["workloads"], expected);
     assert!(objects.get("StatefulSet", "db")["metadata"]["annotations"].is_null());
