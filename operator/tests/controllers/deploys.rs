@@ -12,7 +12,7 @@ use confman_translate::adoption;
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, ServiceAccount};
 use kube::ResourceExt as _;
-use kube::api::PostParams;
+use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use crate::governance::set_governance_reviews;
@@ -55,8 +55,13 @@ async fn install(mut spec: Value) -> World {
 }
 
 async fn deploy(world: &World, text: &str) {
-    let patched = world.api::<ConfigMap>().merge(NAME, &json!(manifest(text))).await;
-    patched.expect("a deploy passes");
+    // Any other writer's patch would be an edit by hand, which overwrites a hotfix.
+    let params = PatchParams {
+        field_manager: Some("helm".to_owned()),
+        ..PatchParams::default()
+    };
+    let (maps, patch) = (world.api::<ConfigMap>(), Patch::Merge(manifest(text)));
+    maps.patch(NAME, &params, &patch).await.expect("a deploy passes");
 }
 
 async fn wait_backed_up(world: &World, text: &str) {
