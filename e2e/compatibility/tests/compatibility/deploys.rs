@@ -262,9 +262,11 @@ fn recordings_have_a_hold_a_large_file_and_each_kind_of_copy() -> anyhow::Result
         }
         let (mut has_hold, mut has_large_file) = (false, false);
         for state in &states {
-            let mut map = state.config_map(CONFIG_MAP)?;
+            let map = state.config_map(CONFIG_MAP)?;
             has_hold |= state.status()?["heldConfigMaps"][0]["name"] == CONFIG_MAP;
-            has_large_file |= Deploys::read(&map)?.write(&mut map) == Stored::Partly;
+            // Release 0.7.0 had 240 KiB for all annotations, and base64 adds a third.
+            let is_large = adoption::entries(&map).values().any(|file| file.len() > 180 * 1024);
+            has_large_file |= is_large && Deploys::read(&map)?.has_unrecorded();
         }
         assert!(has_hold, "release {}", release.version);
         assert!(has_large_file, "release {}", release.version);
