@@ -186,9 +186,10 @@ impl KeyNames {
         }
         let mut spellings = self.spellings_for_patterns(name);
         spellings.push(name.to_owned());
+        let file = self.own_name(file);
         spellings.retain(|spelling| {
             let patterns = self.matching_patterns(spelling);
-            !self.is_listed(spelling) && patterns.iter().any(|pattern| !self.pattern_matches(pattern, file))
+            !self.is_listed(spelling) && patterns.iter().any(|pattern| !self.pattern_matches(pattern, &file))
         });
         spellings
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::setting_name::{FOLDER_SEPARATOR, to_stored};
 use confman_formats::spring::{SHARED_FILES, file_stem, is_spring_file};
 
 use super::budget::{Budget, charge};
@@ -30,8 +31,8 @@ impl Selector {
 
     fn matches(&self, names: &KeyNames, key: &str) -> bool {
         match self {
-            Self::Name(name) => name.eq_ignore_ascii_case(key),
-            Self::Pattern(pattern) => names.pattern_matches(pattern, key),
+            Self::Name(name) => to_stored(name).eq_ignore_ascii_case(key),
+            Self::Pattern(pattern) => names.pattern_matches(pattern, &names.own_name(key)),
         }
     }
 }
@@ -122,9 +123,14 @@ impl SettingScope {
             && !names.is_listed(&names.own_name(key))
     }
 
+    /// Returns the schemas of `key` itself, and those of `application.yml` outside any folder or in the same folder.
     pub(super) fn file_schemas(&self, names: &KeyNames, key: &str) -> Vec<&FileSchema> {
-        let files = self.files.iter();
-        files.filter(|file| file.is_shared || file.is_for(names, key)).collect()
+        let mut described = vec![key.to_owned()];
+        if let Some((folder, _)) = key.rsplit_once(FOLDER_SEPARATOR) {
+            described.extend(SHARED_FILES.map(|name| format!("{folder}{FOLDER_SEPARATOR}{name}")));
+        }
+        let applies = |file: &&FileSchema| file.is_shared || described.iter().any(|name| file.is_for(names, name));
+        self.files.iter().filter(applies).collect()
     }
 }
 

@@ -3,6 +3,7 @@
 use confman_api::limits;
 use confman_api::spring::SpringTarget;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::value::{ConfigValue, ValueType};
 
 use super::flatten::{FlattenError, Flattener, Properties, take_list_property};
@@ -132,20 +133,23 @@ pub(super) fn parse_documents(bytes: &[u8], extension: usize) -> Result<Vec<Node
     })
 }
 
-/// Returns `true` if some application at or above `namespace` would read `key` as a Spring file.
-pub(super) fn is_read_as_file(key: &ConfigKey, namespace: &NamespacePath) -> bool {
-    is_spring_file(key.as_str(), namespace.segments())
+/// Returns `true` if the Spring route merges the properties of the file `key` for some application at or above
+/// `namespace`. It serves a file in a folder as text.
+pub(super) fn is_served_as_file(key: &ConfigKey, namespace: &NamespacePath) -> bool {
+    !key.as_str().contains(FOLDER_SEPARATOR) && is_spring_file(key.as_str(), namespace.segments())
 }
 
-/// Returns `true` if `key` is a Spring file of all applications, or of one of `applications`.
+/// Returns `true` if `key` is a Spring file of all applications, or of one of `applications`. Its folder does not
+/// matter, because Spring also reads the file where the `ConfigMap` of that folder is mounted.
 pub fn is_spring_file<'a>(key: &str, applications: impl Iterator<Item = &'a str>) -> bool {
     let mut names = applications.chain([SHARED_STEM]);
     file_stem(key).is_some_and(|stem| names.any(|name| is_named_after(stem, name)))
 }
 
-/// Returns `key` without its extension, if that is one of a Spring file.
+/// Returns `key` without its folder and extension, if the extension is one of a Spring file.
 pub fn file_stem(key: &str) -> Option<&str> {
-    split_extension(key).map(|(stem, _)| stem)
+    let name = key.rsplit_once(FOLDER_SEPARATOR).map_or(key, |(_, name)| name);
+    split_extension(name).map(|(stem, _)| stem)
 }
 
 /// Returns `true` if a file with this `stem` is for `application`, or for one of its profiles.

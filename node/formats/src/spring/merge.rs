@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::ConfigValue;
 
-use super::files::{candidate_groups, is_read_as_file};
+use super::files::{candidate_groups, is_served_as_file, is_spring_file};
 use super::override_unit;
 
 /// The Spring properties that differ between two values of a key.
@@ -50,7 +50,7 @@ impl<'k> ChangedProperties<'k> {
     /// Returns `true` if the Spring clients of `namespace` see a changed property, although that namespace overrides
     /// the key with `value`.
     pub fn affects(&self, namespace: &NamespacePath, value: &ConfigValue) -> bool {
-        let is_file = is_read_as_file(self.key, namespace);
+        let is_file = is_served_as_file(self.key, namespace);
         let changed = if is_file { &self.as_file } else { &self.as_property };
         // A profile-specific document overrides nothing for the other profiles.
         let groups = candidate_groups(self.key, value).into_iter();
@@ -70,14 +70,9 @@ pub fn changed_property_names<'n>(
     key: &ConfigKey,
     values: [Option<&ConfigValue>; 2],
     all: bool,
-    mut namespaces: impl Iterator<Item = &'n NamespacePath>,
+    namespaces: impl Iterator<Item = &'n NamespacePath>,
 ) -> Option<BTreeSet<String>> {
-    // Spring also reads such a file where the ConfigMap of its folder is mounted.
-    let is_mounted = key
-        .shown()
-        .rsplit_once('/')
-        .is_some_and(|(_, name)| name.starts_with("application"));
-    let is_file = is_mounted || namespaces.any(|namespace| is_read_as_file(key, namespace));
+    let is_file = is_spring_file(key.as_str(), namespaces.flat_map(NamespacePath::segments));
     let [old, new] = values.map(|value| {
         let mut properties = BTreeSet::new();
         // The position counts, since a later document overrides an earlier one.
@@ -131,6 +126,7 @@ mod tests {
         let texts = ["a: 1", "a: 1\nb: 2", "a: 5"];
         assert!(affects_override("application.yml", texts) && affects_override("shop-prod.yaml", texts));
         assert!(!affects_override("prometheus.yml", texts));
+        assert!(!affects_override("web¦application.yml", texts));
     }
 
     #[test]

@@ -259,3 +259,41 @@ fn closed_object_allows_other_spellings_of_its_members() {
     );
     assert_keywords(&bind_at(5, &schema), &[("application.yml", dotted, unknown)]);
 }
+
+#[test]
+fn file_in_a_folder_is_a_spring_file() {
+    let schema = json!({"properties": {"db.password": {"x-confman-encrypted": true}, "db.pool": {"maximum": 50}}});
+    assert_keywords(
+        &bind_at(6, &schema).for_applications(["orders"]),
+        &[
+            ("web¦application.yml", "db: {password: hunter2}", "x-confman-encrypted"),
+            ("web¦application.yml", "db.password: ${DB_PASSWORD}", ""),
+            ("eu¦web¦Application-prod.properties", "db.pool=999", "maximum"),
+            ("web¦orders.yml", "db.pool: 999", "maximum"),
+            ("web¦applications.yml", "db.pool: 999", ""),
+            ("orders-config¦prometheus.yml", "db.pool: 999", ""),
+        ],
+    );
+}
+
+#[test]
+fn pattern_for_the_files_of_a_folder_does_not_describe_their_settings() {
+    assert_keywords(
+        &bind_at(6, &json!({"patternProperties": {"^web/": {"minLength": 5}}})),
+        &[("web¦application.yml", "web.port: 80", "")],
+    );
+}
+
+#[test]
+fn content_schema_in_a_folder_covers_the_spring_files_of_that_folder() {
+    assert_keywords(
+        &bind_at(6, &server_file("web/application.yml")),
+        &[
+            ("web¦application.yml", "server.port: 99999", "maximum"),
+            ("web¦application.yml", "server: {port: 99999}", "maximum"),
+            ("web¦application.yml", "server:\n  port: ${PORT:80}", ""),
+            ("web¦application-prod.yml", "server: {port: 99999}", "maximum"),
+            ("api¦application.yml", "server.port: 99999", ""),
+        ],
+    );
+}

@@ -5,6 +5,7 @@ use confman_core::outcome::Rejection;
 use confman_core::schema::Violation;
 use confman_core::setting_name::show_keys;
 use confman_core::warning::Warning;
+use confman_schema::{ENCRYPTED, SENSITIVE};
 
 const MAX_LISTED: usize = 5;
 
@@ -48,8 +49,13 @@ fn refuse_listing(rule: &str, problems: impl Iterator<Item = String>) -> DeployV
     refused(format!("{rule}: {problems}; correct the manifest"))
 }
 
-/// Leaves out the message, which can quote another key's value.
+/// Leaves out the message, which can quote another key's value. The message about a secret quotes none, and has the way
+/// out.
 fn describe(violation: &Violation) -> String {
     let place = violation.pointer.strip_prefix('/').unwrap_or("the namespace");
-    format!("{place} violates `{}`", violation.keyword)
+    let problem = format!("{place} violates `{}`", violation.keyword);
+    if [ENCRYPTED, SENSITIVE].contains(&violation.keyword.as_str()) {
+        return format!("{problem} ({})", violation.message);
+    }
+    problem
 }

@@ -384,3 +384,59 @@ async fn deploy_above_unprotected_child_has_no_warning() {
     assert_eq!(dry_run(&site, &request).await, DeployVerdict::Accepted);
     assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
 }
+
+fn spring_file(password: &str, pool: u16, port: u16) -> String {
+    format!("db:\n  password: {password}\n  pool: {pool}\nport: {port}\n")
+}
+
+fn database_schema() -> Value {
+    let schema = json!({"properties": {"db.password": {"x-confman-encrypted": true}, "db.pool": {"maximum": 50}}});
+    json!({"schema": {"inline": schema.to_string()}})
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn schema_applies_inside_a_deployed_spring_file() {
+    let site = accepting(database_schema(), false).await;
+    let bad = spring_file("hunter2", 999, 80);
+    let request = deploy(&site, 1, &[("application.yml", None, &bad)]);
+    for verdict in [dry_run(&site, &request).await, publish(&site, &request).await] {
+        let verdict = json!(verdict);
+        let cause = verdict["cause"].as_str().expect("a refusal");
+        for part in ["web/application.yml/db/password", "placeholder", "`maximum`"] {
+            assert!(cause.contains(part), "{cause}");
+        }
+        assert!(!cause.contains("hunter2"), "{cause}");
+    }
+    let good = spring_file("${DB_PASSWORD}", 50, 80);
+    let request = deploy(&site, 2, &[("application.yml", None, &good)]);
+    assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stored_spring_file_that_violates_the_schema_is_served_and_blocks_no_other_edit() {
+    let site = accepting(json!({}), true).await;
+    let stored = spring_file("hunter2", 999, 80);
+    let first = DeployRequest {
+        is_applied: true,
+        ..deploy(&site, 1, &[("application.yml", None, &stored)])
+    };
+    assert_eq!(publish(&site, &first).await, DeployVerdict::Accepted);
+    site.govern(REGION, database_schema()).await.expect("it is bound");
+    assert_eq!(projected(&site).await.data["application.yml"], stored);
+
+    let edit = |id, text: String| deploy(&site, id, &[("application.yml", Some(&stored), &text)]);
+    let verdict = publish(&site, &edit(2, spring_file("hunter3", 999, 80))).await;
+    assert!(matches!(verdict, DeployVerdict::Refused { .. }), "{verdict:?}");
+    let unrelated = edit(3, spring_file("hunter2", 999, 81));
+    assert_eq!(publish(&site, &unrelated).await, DeployVerdict::Accepted);
+    site.operator
+        .withdraw_deploy(&unrelated.namespace, &unrelated.id, "replaced")
+        .await
+        .expect("it is withdrawn");
+    assert!(site.unfinished(REGION).await.is_empty());
+
+    let values = json!({"web¦application.yml": spring_file("hunter2", 999, 82)});
+    let request = site.publish(REGION, values).await;
+    site.undo(&request).await;
+    assert_eq!(projected(&site).await.data["application.yml"], stored);
+}
