@@ -5,6 +5,7 @@ use confman_api::access::Role;
 use confman_api::client::OperatorClient;
 use confman_api::projection::{NamespaceStatus, PendingGovernance};
 use confman_api::publish_request::PublishRequestView;
+use confman_api::setting_name::show_keys;
 use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, Connection, DELIVERED, RefusedReview};
 use confman_translate as translate;
@@ -47,6 +48,7 @@ const ROTATION_DUE: &str = "RotationDue";
 /// path, and absent otherwise.
 const DELEGATED: &str = "Delegated";
 const MAX_KEYS_IN_MESSAGE: usize = 10;
+const MAX_VIOLATIONS_IN_MESSAGE: usize = 3;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncResult {
@@ -240,16 +242,16 @@ impl SyncResult {
         } else {
             format!(". Warning: {}", Warning::summarize(&live.schema_warnings))
         };
-        let schema = live.violations.as_ref().map(|violations| match violations.first() {
-            None => Reason::ValuesHold
-                .with(format!("every published value matches the schemas{warnings}"))
-                .condition(SCHEMA_VALID, "True"),
-            Some(first) => {
-                let (count, pointer, message) = (violations.len(), &first.pointer, &first.message);
-                let message =
-                    format!("{count} violations by published values, the first: {pointer} {message}{warnings}");
-                Reason::ValuesBreakSchema.with(message).condition(SCHEMA_VALID, "False")
+        let schema = live.violations.as_ref().map(|violations| {
+            if violations.is_empty() {
+                let message = format!("every published value matches the schemas{warnings}");
+                return Reason::ValuesHold.with(message).condition(SCHEMA_VALID, "True");
             }
+            let first = violations.iter().take(MAX_VIOLATIONS_IN_MESSAGE);
+            let first: Vec<_> = first.map(|it| format!("{} {}", it.pointer, it.message)).collect();
+            let (count, first) = (violations.len(), show_keys(first.join(", ")));
+            let message = format!("{count} violations by published values, the first: {first}{warnings}");
+            Reason::ValuesBreakSchema.with(message).condition(SCHEMA_VALID, "False")
         });
         let overdue_keys = &live.rotation_due;
         let rotation = (!overdue_keys.is_empty()).then(|| {

@@ -17,7 +17,7 @@ use crate::client::connection::Connection;
 use crate::command::onboard::projection_name;
 use crate::governance::Governed as _;
 use crate::governance::stamp;
-use crate::objects::conditions::find_true;
+use crate::objects::conditions::{find, find_true};
 use crate::objects::delegation;
 use crate::objects::held::{self, Hold};
 use crate::objects::ownership::is_review_off;
@@ -66,6 +66,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         findings.extend(check_status(object));
         findings.extend(check_move(object).or_else(|| check_switch(object, cluster)));
         findings.extend(check_drift(object));
+        findings.extend(check_values(object));
     }
     let recovering: Vec<_> = objects
         .iter()
@@ -179,6 +180,14 @@ fn check_drift(object: &ConfigNamespace) -> Option<Finding> {
     Some(Finding::warning("drift", message))
 }
 
+/// Values that are older than the schema's rule for them stay in effect, so no refusal tells anyone about them.
+fn check_values(object: &ConfigNamespace) -> Option<Finding> {
+    let invalid = find(object.governance_state().conditions, "SchemaValid").filter(|it| it.status == "False")?;
+    let message = format!("ConfigNamespace {}: {}", object.name_any(), invalid.message);
+    let fix = "publish or deploy valid values, and revoke any secret that was stored in plain text";
+    Some(Finding::warning("values", message).with_fix(fix))
+}
+
 /// `onboard` adds the rollout last, so its projection lacks one while the workload may still use its old `ConfigMap`s.
 fn check_switch(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Option<Finding> {
     // While `offboard` awaits its approval, only the status has the rollout.
@@ -217,4 +226,31 @@ fn check_config_set(set: &ConfigSet) -> Option<Finding> {
             "a reviewer runs: kubectl confman -n {namespace} approve {request}"
         ))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn stored_value_that_violates_a_schema_is_named() {
+        let check_with = |status: &str| {
+            let condition = json!({"type": "SchemaValid", "status": status, "reason": "ValuesBreakSchema",
+                "message": "/web/application.yml/db/password is a secret",
+                "lastTransitionTime": "2026-01-02T03:04:05Z"});
+            let object = json!({"metadata": {"name": "shop", "namespace": "apps"},
+                "spec": {"clusterRef": {"name": "demo"}, "path": "/shop"}});
+            let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
+            let condition = serde_json::from_value(condition).expect("a condition");
+            object.status.get_or_insert_default().conditions.push(condition);
+            check_values(&object)
+        };
+        assert!(check_with("True").is_none());
+        assert_eq!(
+            json!(check_with("False"))["message"],
+            "ConfigNamespace shop: /web/application.yml/db/password is a secret"
+        );
+    }
 }
