@@ -25,8 +25,9 @@ use confman_api::spring::{SpringPropertySource, SpringTarget};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::setting_name::{FOLDER_SEPARATOR, Naming, SettingName};
 use confman_core::value::ConfigValue;
+use serde::Serialize;
 
-pub use self::document::render_file;
+pub use self::document::{render_file, render_ordered_file};
 use self::files::KeyKind;
 pub use self::files::{SHARED_FILES, file_stem, is_named_after, is_spring_file};
 use self::flatten::{FlattenError, Flattener, Properties};
@@ -120,11 +121,29 @@ struct PropertyGroup<'l> {
     properties: Properties,
 }
 
-/// Builds the property sources for `target`. Both `layers` and the result have the highest precedence first.
+/// Serializes like a [`SpringPropertySource`], but keeps the properties of a file in the file's order.
+#[derive(Clone, Debug, Serialize)]
+pub struct OrderedSource {
+    name: String,
+    source: Properties,
+    #[serde(skip)]
+    is_file: bool,
+}
+
+/// Like [`build_ordered_sources`], but sorts all properties by name.
 pub fn build_property_sources(
     target: &SpringTarget,
     layers: &[Layer],
 ) -> Result<Vec<SpringPropertySource>, SpringError> {
+    let sort = |ordered: OrderedSource| SpringPropertySource {
+        name: ordered.name,
+        source: ordered.source.into_iter().collect(),
+    };
+    Ok(build_ordered_sources(target, layers)?.into_iter().map(sort).collect())
+}
+
+/// Builds the property sources for `target`. Both `layers` and the result have the highest precedence first.
+pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<OrderedSource>, SpringError> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
     let mut groups = Vec::<PropertyGroup<'_>>::new();
     for layer in layers {
@@ -143,8 +162,9 @@ pub fn build_property_sources(
     drop_hidden(&mut groups)?;
     nested::drop_duplicates(&mut groups);
     nested::gather_lists(&mut groups, target);
-    let mut sources = Vec::<SpringPropertySource>::new();
+    let mut sources = Vec::<OrderedSource>::new();
     for group in groups.into_iter().filter(|group| !group.properties.is_empty()) {
+        let is_file = group.document.is_some();
         let (name, source) = (source_name(&group, target), group.properties);
         match sources.last_mut().filter(|last| last.name == name) {
             Some(last) => {
@@ -152,8 +172,11 @@ pub fn build_property_sources(
                     last.source.entry(name).or_insert(value);
                 }
             }
-            None => sources.push(SpringPropertySource { name, source }),
+            None => sources.push(OrderedSource { name, source, is_file }),
         }
+    }
+    for from_keys in sources.iter_mut().filter(|source| !source.is_file) {
+        from_keys.source.sort_keys();
     }
     drop_shadowed(&mut sources, target);
     Ok(sources)
@@ -161,10 +184,10 @@ pub fn build_property_sources(
 
 /// Removes overridden properties from the sources that the client moves to the front because their name contains
 /// `-PROFILE`. They would otherwise win over the sources that rank higher here.
-fn drop_shadowed(sources: &mut Vec<SpringPropertySource>, target: &SpringTarget) {
+fn drop_shadowed(sources: &mut Vec<OrderedSource>, target: &SpringTarget) {
     let markers: Vec<_> = target.profiles.iter().map(|profile| format!("-{profile}")).collect();
     let mut overtaken = BTreeSet::new();
-    for SpringPropertySource { name, source } in sources.iter_mut() {
+    for OrderedSource { name, source, .. } in sources.iter_mut() {
         // Versions of the client differ in what must follow the profile, so only Confman's own marker is certain.
         if markers.iter().any(|marker| name.contains(marker)) {
             source.retain(|name, _| !overtaken.contains(&override_unit(name)));

@@ -1,10 +1,9 @@
 //! Flattens values and documents into Spring properties: `a.b` for object members and `a[0]` for list items.
 
-use std::collections::BTreeMap;
-
 use confman_core::ids::ConfigKey;
 use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::value::{ConfigValue, ValueType};
+use indexmap::IndexMap;
 use serde_json::Value as Json;
 
 use super::property_name;
@@ -14,7 +13,8 @@ use crate::syntax::ParseError;
 use crate::tree::{Node, Number, Value};
 use crate::write::to_flat_text;
 
-pub(super) type Properties = BTreeMap<String, Json>;
+/// Properties in the order in which they are written. Spring keeps that order when it binds a map.
+pub(super) type Properties = IndexMap<String, Json>;
 
 #[derive(Debug)]
 pub(super) enum FlattenError {

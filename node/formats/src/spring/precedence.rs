@@ -1,5 +1,5 @@
 //! Tells whether one key overrides a property of another for some application and profile, in the order of
-//! [`super::build_property_sources`].
+//! [`super::build_ordered_sources`].
 
 use std::collections::BTreeSet;
 

@@ -6,14 +6,17 @@ use std::collections::BTreeSet;
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::RouteId;
-use confman_api::spring::{SpringEnvironment, SpringFileFormat, SpringTarget};
+use confman_api::spring::{SpringFileFormat, SpringTarget};
 use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
-use confman_formats::spring::{Layer, LayerKey, SpringError, build_property_sources, render_file};
+use confman_formats::spring::{
+    Layer, LayerKey, OrderedSource, SpringError, build_ordered_sources, render_ordered_file,
+};
 use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::{HeaderValue, Response};
+use serde::Serialize;
 
 use super::adapter;
 use super::view_index::{current_revision, view_revision};
@@ -31,6 +34,17 @@ use crate::validate::Gate;
 
 /// What a path asks for: a target, and the format if it names a file.
 type Reading = (SpringTarget, Option<SpringFileFormat>);
+
+/// Serializes like a [`confman_api::spring::SpringEnvironment`], whose sources cannot keep the order of a file.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct OrderedEnvironment {
+    name: String,
+    profiles: Vec<String>,
+    label: Option<String>,
+    version: String,
+    property_sources: Vec<OrderedSource>,
+}
 
 /// The ways to read a path. In a file name, any hyphen could be the one before the profiles.
 struct Readings {
@@ -379,10 +393,10 @@ fn render(
             keys,
         });
     }
-    let property_sources = build_property_sources(&target, &layers).map_err(|error| error.to_problem())?;
+    let property_sources = build_ordered_sources(&target, &layers).map_err(|error| error.to_problem())?;
     let body = match format {
-        Some(format) => render_file(property_sources, format).into_bytes(),
-        None => reply::to_json(&SpringEnvironment {
+        Some(format) => render_ordered_file(property_sources, format).into_bytes(),
+        None => reply::to_json(&OrderedEnvironment {
             property_sources,
             name: target.name,
             profiles: target.profiles,

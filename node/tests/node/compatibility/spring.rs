@@ -4,6 +4,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::problem::ProblemType;
+use confman_api::spring::SpringEnvironment;
 use confman_core::access::Role;
 use confman_core::namespace::{Governance, SchemaBinding};
 use reqwest::Method;
@@ -140,4 +141,16 @@ async fn file_name_may_have_hyphens_in_application_and_profiles() {
     tree.put("/apps/web-us-west/colour", "\"black\"").await;
     assert_eq!(get("web-us-west-1.json", all).await.json()["colour"], "black");
     assert_eq!(get("web-us-west-1.json", stranger).await.json()["colour"], "blue");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn client_gets_the_properties_of_a_file_in_its_order() {
+    let tree = AppsTree::new().await;
+    let file = json!("routes:\n  reports: /shop/reports/**\n  all: /shop/**\n");
+    tree.put("/apps/web/application.yml", &file.to_string()).await;
+    let url = format!("http://{}/spring/apps/web/default", tree.cluster.http_address(0));
+    let response = HttpRequest::new(Method::GET, url, Some(tree.cluster.reader_key.as_str())).await;
+    response.assert_contains(r#"{"routes.reports":"/shop/reports/**","routes.all":"/shop/**"}"#);
+    let documented: SpringEnvironment = serde_json::from_str(&response.text).expect("an environment");
+    assert_eq!(json!(documented), response.json());
 }
