@@ -1,7 +1,9 @@
 //! A team or a person leaves: `delete` and `whoami --as`.
 
+use confman_crds::ConfigNamespace;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::{ensure, eventually};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
@@ -76,6 +78,27 @@ async fn namespace_is_deleted_by_following_its_refusal() {
         "is deleted",
     )
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deletion_of_all_keys_gives_the_way_past_a_schema() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    approve(terminal, "submit payments/region eu");
+    approve(terminal, "submit payments/limit 1");
+    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
+    let schema = json!({"required": ["region"], "properties": {"region": {"x-confman-immutable": true}}});
+    let patch = json!({"spec": {"schema": {"inline": schema.to_string()}}});
+    let patched = namespaces.merge("payments", &patch).await.expect("platform governs");
+    let generation = patched.metadata.generation;
+    let is_bound = |it: &ConfigNamespace| it.status.iter().any(|it| it.observed_generation == generation);
+    namespaces.wait_until("payments", "the schema is bound", is_bound).await;
+
+    let way_out = ["region", "remove the schema", "delete /teams/payments/KEY"];
+    check(terminal, "delete payments --all --yes", 3, &way_out);
+    let direct = format!("delete /teams/payments --all --yes --no-kubernetes --api-key {OPS_API_KEY}");
+    check(terminal, &direct, 3, &way_out);
+    approve(terminal, "delete /teams/payments/limit");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -16,12 +16,13 @@ use super::submit::ChangeSetArgs;
 use crate::backend::{Backend, Target, http_api};
 use crate::candidates;
 use crate::change::proposal::Proposal;
+use crate::change::value::RequestArgs;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::output::suggestion::with_namespace;
+use crate::output::suggestion::{KUBECTL_CONFMAN, with_namespace};
 use crate::output::{confirm, print_notice};
 use crate::text::{sanitize, shown_keys, shown_path};
 
@@ -166,10 +167,41 @@ async fn request_deletion(
     }
     let (proposal, request_args) = (Proposal::Values(&view, &changes), args.change_set.to_request_args(None));
     let submission = Box::pin(backend.submit(options, &proposal, &request_args, args.change_set.wait));
-    match backend.kubernetes() {
+    let mut submitted = match backend.kubernetes() {
         Some(connection) => with_namespace(connection.namespace.clone(), submission).await,
         None => submission.await,
+    };
+    if let Err(failure) = &mut submitted
+        && args.all
+        && failure.kind == FailureKind::Rejected
+        && Box::pin(violates_schema(&view.nodes, &proposal, &request_args)).await
+    {
+        failure.message.push_str(&way_past_schema(path));
     }
+    submitted
+}
+
+/// Asks the nodes whether a schema is what refuses `proposal`. It is only for advice, so other errors count as no.
+async fn violates_schema(nodes: &NodeConnection, proposal: &Proposal<'_>, args: &RequestArgs) -> bool {
+    let mut for_nodes = args.clone();
+    // The HTTP API takes no Kubernetes users as co-authors.
+    for_nodes.on_behalf_of.clear();
+    let Ok(body) = proposal.to_dry_run_body(&for_nodes) else {
+        return false;
+    };
+    let Err(error) = nodes.client.plan_change_set(&body).await else {
+        return false;
+    };
+    error.problem().is_some_and(|problem| !problem.violations.is_empty())
+}
+
+fn way_past_schema(path: &NamespacePath) -> String {
+    let prefix = path.as_str().trim_end_matches('/');
+    format!(
+        "\nTo delete every key, an admin must first remove the schema: spec.schema of the ConfigNamespace, or else in \
+         the console. If it is an ancestor's, ask its admins to make the keys optional.\n\
+         To delete only the other keys, name them:\n  {KUBECTL_CONFMAN} delete {prefix}/KEY..."
+    )
 }
 
 /// Returns as many of the namespace's own keys as fit into a request.
