@@ -20,7 +20,7 @@ use utoipa::ToSchema;
 
 pub use confman_core::audit::{
     AuditAction, AuditDetail, AuditKind, AuditResource as AuditResourceSchema, AuditWorkflow as AuditWorkflowSchema,
-    ChainError, OpaqueEvent, VerifiedChain,
+    ChainError, OpaqueEvent, StoredSentence, VerifiedChain,
 };
 
 pub use self::bookmark::{AuditBookmark, InvalidBookmark};

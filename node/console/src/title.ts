@@ -45,8 +45,3 @@ export function titleOf(request: Summary, maxLength = MAX_TITLE): string {
 export function requestName({ id, object }: Pick<PublishRequest, "id" | "object">): string {
   return object?.name ?? id;
 }
-
-/** The stored comment has the request's ID, where the nodes' messages have its name. */
-export function undoCause(request: PublishRequest): string | undefined {
-  return request.undone?.comment?.replaceAll(request.id, requestName(request));
-}

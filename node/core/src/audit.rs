@@ -5,6 +5,7 @@ mod detail;
 mod erased;
 mod kind;
 mod opaque;
+mod sentence;
 pub(crate) mod wording;
 
 use std::collections::BTreeSet;
@@ -22,6 +23,7 @@ pub use self::detail::AuditDetail;
 pub(crate) use self::detail::step_text;
 pub use self::kind::AuditKind;
 pub use self::opaque::OpaqueEvent;
+pub use self::sentence::StoredSentence;
 pub use crate::compat::audit::*;
 
 /// The action of an audit event. The serialized name is stable and part of the hash; [`AuditKind`] is more specific.

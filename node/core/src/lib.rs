@@ -52,6 +52,7 @@ pub mod principal;
 pub mod proposal;
 pub mod publish_request;
 pub mod pull_request;
+pub mod request_names;
 pub mod review_rules;
 pub mod reviewers;
 pub mod rollout;

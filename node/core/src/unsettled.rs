@@ -26,6 +26,7 @@ use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::ConfigNamespace;
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
+use crate::request_names::{ById, RequestNames};
 use crate::rollout::HeldChange;
 use crate::state::StateView;
 
@@ -82,32 +83,38 @@ impl Unsettled {
     pub fn is_passing(&self) -> bool {
         self.change.is_temporary() || self.change.has_failed()
     }
+
+    /// Gives its name, its state and the command that settles it, with what `names` calls its request.
+    pub fn describe(&self, names: &dyn RequestNames) -> String {
+        let change = &self.change;
+        let undo = || {
+            let request_id = change.request_id.as_ref();
+            let arguments = request_id.map_or_else(|| change.id(), |id| names.arguments(id));
+            format!("`kubectl confman undo {arguments}`")
+        };
+        let state = match &self.cause {
+            Cause::Temporary(end) if change.is_activation() => {
+                format!("is an active standby change until {end}; end it with {}", undo())
+            }
+            Cause::Temporary(end) => format!("is temporary until {end}; wait for that, or end it with {}", undo()),
+            Cause::Rollout(path) if change.has_failed() => format!(
+                "has failed in the rollout of {path}; undo or replace it, or run `kubectl confman rollout retry {path} \
+                 --request {}`",
+                change.id_in(names)
+            ),
+            Cause::Rollout(path) => format!(
+                "has not finished the rollout of {path}; wait for that, or run `kubectl confman rollout promote {path} \
+                 --request {}`",
+                change.id_in(names)
+            ),
+        };
+        format!("{} in {} {state}", change.name_in(names), change.namespace)
+    }
 }
 
 impl fmt::Display for Unsettled {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (change, id) = (&self.change, self.change.id());
-        write!(formatter, "{} in {} ", change.name(), change.namespace)?;
-        match &self.cause {
-            Cause::Temporary(end) if change.is_activation() => write!(
-                formatter,
-                "is an active standby change until {end}; end it with `kubectl confman undo {id}`"
-            ),
-            Cause::Temporary(end) => write!(
-                formatter,
-                "is temporary until {end}; wait for that, or end it with `kubectl confman undo {id}`"
-            ),
-            Cause::Rollout(path) if change.has_failed() => write!(
-                formatter,
-                "has failed in the rollout of {path}; undo or replace it, or run `kubectl confman rollout retry {path} \
-                 --request {id}`"
-            ),
-            Cause::Rollout(path) => write!(
-                formatter,
-                "has not finished the rollout of {path}; wait for that, or run `kubectl confman rollout promote {path} \
-                 --request {id}`"
-            ),
-        }
+        formatter.write_str(&self.describe(&ById))
     }
 }
 

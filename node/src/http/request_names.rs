@@ -1,28 +1,69 @@
-//! Calls requests by their names in the messages of a response. The state machine words its refusals and stored texts
-//! with IDs, which are unique and replay alike.
+//! Looks up the names of requests for the messages of a response.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::names::{is_uid, object_name};
+use confman_api::names::is_uid;
 use confman_core::audit::AuditEvent;
 use confman_core::ids::RequestId;
-use confman_core::publish_request::PublishRequest;
+use confman_core::publish_request::RequestObject;
+use confman_core::request_names::RequestNames;
 use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 
 use crate::auth::access::may_read_request;
 use crate::auth::caller::AuthenticatedCaller;
 
-/// The most requests that are read for one message.
+/// The most requests that are read for one refusal.
 const MAX_LOOKUPS: usize = 16;
 
-/// Names the requests in `message` that `caller` may read.
-pub(super) fn name_readable(view: &SnapshotView<'_>, caller: &AuthenticatedCaller, message: &str) -> String {
-    name_if(view, message, |request| may_read_request(view, caller, request))
+/// The names of the requests that one reader may read.
+pub(super) struct ReadableNames<'a, 'v> {
+    view: &'a SnapshotView<'v>,
+    caller: Option<&'a AuthenticatedCaller>,
 }
 
-pub(super) fn name_all(view: &SnapshotView<'_>, message: &str) -> String {
-    name_if(view, message, |_| true)
+impl<'a, 'v> ReadableNames<'a, 'v> {
+    /// Without a `caller`, every request is named. That is for the operator, and for the view of a rollout.
+    pub(super) const fn new(view: &'a SnapshotView<'v>, caller: Option<&'a AuthenticatedCaller>) -> Self {
+        Self { view, caller }
+    }
+
+    /// Adds the names of the requests in a finished `refusal` after its end. The state machine words its refusals with
+    /// IDs, and they may quote a user, so the text itself stays as it is.
+    pub(super) fn add_to(&self, refusal: &mut String) {
+        let words = refusal.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-');
+        let uids: BTreeSet<_> = words.filter(|word| is_uid(word)).take(MAX_LOOKUPS).collect();
+        let mut notes = Vec::new();
+        for uid in uids {
+            if let Ok(id) = RequestId::parse(uid)
+                && let Some(object) = self.object_of(&id)
+            {
+                notes.push(format!("{id} is called {}", object.name));
+            }
+        }
+        if notes.is_empty() {
+            return;
+        }
+        // After a list, the note must not seem to be about the last item.
+        let opening = if refusal.contains('\n') { "\n(" } else { " (" };
+        refusal.push_str(opening);
+        refusal.push_str(&notes.join(", "));
+        refusal.push(')');
+    }
+}
+
+impl RequestNames for ReadableNames<'_, '_> {
+    /// A request that cannot be read keeps its ID, which works as well.
+    fn object_of(&self, id: &RequestId) -> Option<RequestObject> {
+        if !is_uid(id.as_str()) {
+            return None;
+        }
+        let request = self.view.request(id).ok()??;
+        let is_readable = self
+            .caller
+            .is_none_or(|caller| may_read_request(self.view, caller, &request));
+        request.object.filter(|_| is_readable)
+    }
 }
 
 /// Returns the names of those requests of `events` that have an object, and that `caller` may read.
@@ -33,79 +74,8 @@ pub(super) fn of_events(
 ) -> BTreeMap<RequestId, String> {
     let workflows = events.iter().filter_map(|event| event.workflow.as_ref());
     let ids: BTreeSet<_> = workflows.map(|workflow| &workflow.request_id).collect();
-    let mut names = BTreeMap::new();
-    for id in ids {
-        if is_uid(id.as_str())
-            && let Ok(Some(request)) = view.request(id)
-            && may_read_request(view, caller, &request)
-            && let Some(name) = object_name(&request)
-        {
-            names.insert(id.clone(), name);
-        }
-    }
-    names
-}
-
-/// A request that cannot be read keeps its ID, which works as well.
-fn name_if(view: &SnapshotView<'_>, message: &str, is_visible: impl Fn(&PublishRequest) -> bool) -> String {
-    replace_ids(message, |id| {
-        let request = view.request(&RequestId::parse(id).ok()?).ok()?;
-        let object = request.filter(&is_visible)?.object?;
-        Some((object.kubernetes_namespace, object.name))
-    })
-}
-
-/// `find_object` returns the Kubernetes namespace and the name for an ID.
-fn replace_ids(message: &str, find_object: impl Fn(&str) -> Option<(String, String)>) -> String {
-    let is_separator = |letter: char| !letter.is_ascii_alphanumeric() && letter != '-';
-    let mut named = String::with_capacity(message.len());
-    let mut lookups = 0;
-    for piece in message.split_inclusive(is_separator) {
-        let word = piece.trim_end_matches(is_separator);
-        // An ID in a path stays, since routes take no names.
-        let is_id = lookups < MAX_LOOKUPS && is_uid(word) && !named.ends_with('/');
-        lookups += usize::from(is_id);
-        let Some((namespace, name)) = is_id.then_some(word).and_then(&find_object) else {
-            named.push_str(piece);
-            continue;
-        };
-        // In `kubectl confman VERB NAME`, the name could mean another request in the reader's own Kubernetes namespace.
-        let is_argument = named.rsplit(' ').nth(2) == Some("confman");
-        named.push_str(&name);
-        if is_argument {
-            named.extend([" -n ", namespace.as_str()]);
-        }
-        named.push_str(&piece[word.len()..]);
-    }
-    named
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn known_ids_become_names_that_work_in_commands() {
-        let id = "0b0e7a52-3c1d-4e6f-8a9b-0c1d2e3f4a5b";
-        let unknown = "pr-7 → ffffffff-3c1d-4e6f-8a9b-0c1d2e3f4a5b";
-        for (message, expected) in [
-            ("ID, then (ID)", "limit, then (limit)"),
-            (
-                "run `kubectl confman undo ID`",
-                "run `kubectl confman undo limit -n shop`",
-            ),
-            (
-                "confman rollout abort / --request ID",
-                "confman rollout abort / --request limit",
-            ),
-            ("/publish-requests/ID", "/publish-requests/ID"),
-            (unknown, unknown),
-        ] {
-            let find = |found: &str| (found == id).then(|| ("shop".to_owned(), "limit".to_owned()));
-            assert_eq!(
-                replace_ids(&message.replace("ID", id), find),
-                expected.replace("ID", id)
-            );
-        }
-    }
+    let names = ReadableNames::new(view, Some(caller));
+    ids.into_iter()
+        .filter_map(|id| Some((id.clone(), names.object_of(id)?.name)))
+        .collect()
 }

@@ -34,7 +34,7 @@ use super::extract::reservation::BodyReservation;
 use super::middleware::observe::RequestObserver;
 use super::middleware::{access_log, login};
 use super::released_clients::Release;
-use super::request_names::{name_all, name_readable};
+use super::request_names::ReadableNames;
 use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, deploys, drafts, effective,
@@ -196,12 +196,13 @@ fn with_request_names(app: &App, caller: &Caller, mut problem: Problem) -> Probl
     if matches!(problem.status, 404 | 429 | 500..) {
         return problem;
     }
-    let state = app.reader.state();
-    problem.detail = match caller {
-        Caller::Known(caller, _) => state.read(|view| name_readable(view, caller, &problem.detail)),
-        Caller::Courier => state.read(|view| name_all(view, &problem.detail)),
+    let reader = match caller {
+        Caller::Known(caller, _) => Some(caller.as_ref()),
+        Caller::Courier => None,
         Caller::Anyone | Caller::Anonymous(_) => return problem,
     };
+    let state = app.reader.state();
+    state.read(|view| ReadableNames::new(view, reader).add_to(&mut problem.detail));
     problem
 }
 

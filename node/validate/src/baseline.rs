@@ -8,6 +8,7 @@ use confman_core::entry::{Origin, VersionFailure};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::places::Edits;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
+use confman_core::request_names::{ById, RequestNames};
 use confman_core::rollout::HeldValues;
 use confman_core::snapshot::{Snapshot, inheritance_layers};
 use confman_core::unsettled::{Cause, Changed, History, Layer, Stack, Unsettled, View, Withheld};
@@ -21,6 +22,8 @@ use super::{Gate, MayRead};
 pub struct Baseline<'a, V> {
     pub(crate) gate: &'a Gate<'a, V>,
     pub(crate) namespace: &'a NamespacePath,
+    /// What messages call the requests of those changes.
+    pub(crate) names: &'a dyn RequestNames,
     /// The namespace and the ancestors that it inherits from, nearest first.
     providers: Vec<NamespacePath>,
     history: History<'a, V>,
@@ -34,11 +37,19 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         Ok(Self {
             gate,
             namespace,
+            names: &ById,
             providers: inheritance_layers(gate.view.namespaces(), namespace),
             history: History::new(gate.view),
             withheld: Withheld::around(gate.view, namespace)?,
             settled: BTreeSet::new(),
         })
+    }
+
+    /// Makes messages call requests by their `names` instead of their IDs.
+    #[must_use]
+    pub fn with_names(mut self, names: &'a dyn RequestNames) -> Self {
+        self.names = names;
+        self
     }
 
     /// Returns the states that the namespace's own `key` can have for readers, or `None` if it has no unsettled change.
@@ -227,9 +238,12 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                 } else {
                     "not finished"
                 };
-                format!("{} has {state} the rollout of a namespace below", change.id())
+                format!(
+                    "{} has {state} the rollout of a namespace below",
+                    change.id_in(self.names)
+                )
             }
-            Cause::Rollout(_) | Cause::Temporary(_) => unsettled.to_string(),
+            Cause::Rollout(_) | Cause::Temporary(_) => unsettled.describe(self.names),
         }
     }
 }

@@ -24,6 +24,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::effective_workflow;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
+use confman_core::request_names::{ById, RequestNames};
 use confman_core::snapshot::{Snapshot, lineage};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
@@ -73,6 +74,18 @@ impl Validator {
         effect: Option<&Effect>,
         may_read: MayRead<'_>,
     ) -> Result<Vec<Warning>, V::Error> {
+        self.warnings_with_names(view, request, effect, may_read, &ById)
+    }
+
+    /// Like [`Self::warnings_for_effect`], and calls other requests by their `names`.
+    pub fn warnings_with_names<V: Snapshot>(
+        &self,
+        view: &V,
+        request: &PublishRequest,
+        effect: Option<&Effect>,
+        may_read: MayRead<'_>,
+        names: &dyn RequestNames,
+    ) -> Result<Vec<Warning>, V::Error> {
         let gate = Gate::new(view, self);
         let mut warnings = standby::request_warnings(&gate, request, may_read)?;
         if let Some(effect) = effect {
@@ -88,10 +101,10 @@ impl Validator {
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
                 let edit = request.to_value_edit();
-                let mut baseline = Baseline::new(&gate, &request.namespace)?;
+                let mut baseline = Baseline::new(&gate, &request.namespace)?.with_names(names);
                 // These come first, so that a long list does not cut them off.
                 warnings.extend(unsettled::request_warnings(&mut baseline, request, effect)?);
-                warnings.extend(unsettled::hidden_change_warnings(request, effect, may_read));
+                warnings.extend(unsettled::hidden_change_warnings(request, effect, may_read, names));
                 warnings.extend(failures::request_warnings(&mut baseline, request, may_read)?);
                 warnings.extend(folders::request_warnings(&gate, request, may_read)?);
                 warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read, true)?);

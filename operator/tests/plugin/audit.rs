@@ -1,4 +1,4 @@
-//! `kubectl confman audit --follow`.
+//! `kubectl confman audit`, with and without `--follow`.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -103,6 +103,24 @@ async fn follow_resumes_without_gap_or_duplicate() {
         2,
         &["beyond the log"],
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn listing_says_when_it_stops_at_the_limit() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    publish(&terminal, "red");
+    publish(&terminal, "green");
+    for (flags, is_cut) in [
+        ("--limit 5", true),
+        ("--limit 6", false),
+        ("--values --limit 1", true),
+        ("--values --limit 2", false),
+    ] {
+        let output = terminal.capture(&format!("kubectl confman audit payments/colour {flags}"));
+        assert_shows(&output, 0, &["config.published"]);
+        assert_eq!(output.0.contains("--limit lists more"), is_cut, "{flags}: {}", output.0);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

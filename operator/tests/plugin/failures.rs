@@ -56,6 +56,27 @@ async fn add_rollout(terminal: &Terminal) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn id_of_a_request_in_a_value_or_reason_is_shown_as_written() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    let first = publish(terminal, "submit payments/pool 4");
+    let (id, _) = terminal.capture(&format!(
+        "kubectl get publishrequest {first} -o jsonpath={{.metadata.uid}}"
+    ));
+    let reason = format!("request {id}");
+    let temporary = publish(
+        terminal,
+        &format!("submit payments/owner {id} --expires-after 1h --reason '{reason}'"),
+    );
+    check(terminal, "audit payments/owner", &[&reason]);
+
+    let later = submit(terminal, "submit payments/owner nobody");
+    let undo = format!("undo {temporary} -n {}`", cluster.world.namespace);
+    let screen = check(terminal, &format!("review {later}"), &[&id, &undo]);
+    assert!(!screen.contains(&first), "{screen}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn aborted_value_is_named_and_promoted_only_by_name() {
     let cluster = Cluster::serving().await;
     let terminal = &cluster.terminal();

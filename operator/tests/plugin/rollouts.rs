@@ -134,8 +134,12 @@ async fn printed_names_and_commands_work_even_without_the_object() {
         assert_shows(&terminal.capture(command.expect(&screen).trim()), 0, &[&outcome]);
     }
 
-    let abort = format!("rollout abort payments --request {running} --comment 'see {id}' --context bob");
+    let abort = format!("rollout abort payments --request {running} --comment 'request {id}' --context bob");
     assert_shows(&run(&abort), 0, &["Aborted"]);
-    let delivery = format!(r#""message": "aborted by user:bob: see {running}""#);
-    assert_shows(&run("activity payments -o json"), 0, &[&delivery]);
+    let delivery = format!(r#""message": "aborted by user:bob: request {id}""#);
+    let step = format!("withheld request {running}: aborted by user:bob: request {id}");
+    assert_shows(&run("activity payments -o json"), 0, &[&delivery, &step]);
+    assert_shows(&run("audit payments"), 0, &["holding back request colour-"]);
+    let refusal = format!("request {id} has failed already");
+    assert_shows(&run(&abort), 3, &[&refusal, &format!("({id} is called {running})")]);
 }

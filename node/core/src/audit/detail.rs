@@ -7,9 +7,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::kind::AuditKind;
+use super::sentence::StoredSentence;
 use super::wording::{
     DISMISSAL, ENDED_EARLY, EXTENDED, MACHINE_APPROVAL, MACHINES_PASSED, QUOTE, REPLACEMENTS, SEPARATOR, is_system,
-    unescape_name,
+    own_words, unescape_name,
 };
 use super::{AuditAction, AuditEvent, AuditWorkflow};
 use crate::erasure::Erasure;
@@ -139,6 +140,24 @@ impl AuditEvent {
         self.action == AuditAction::NamespaceUpdated
             && self.actor.principal == Principal::nodes()
             && self.comment.as_deref() == Some(REVIEW_IS_ON)
+    }
+
+    /// Reads the references to requests in `sentence`, which is this event's comment or one of its rollout steps.
+    pub fn read_sentence<'a>(&self, sentence: &'a str) -> StoredSentence<'a> {
+        // In other events, even a comment in the nodes' name can be the requester's reason.
+        let may_refer = matches!(
+            self.action,
+            AuditAction::NamespaceUpdated
+                | AuditAction::RequestCommented
+                | AuditAction::RequestRejected
+                | AuditAction::RequestSuperseded
+                | AuditAction::RequestWithdrawn
+        );
+        let detail = self.detail();
+        let quoted_by_note = detail.note.as_deref().and_then(after_own_words);
+        let quoted = detail.text.as_deref().or(quoted_by_note).unwrap_or_default();
+        let own = sentence.strip_suffix(quoted).filter(|_| may_refer);
+        StoredSentence::starting_with(own.unwrap_or_default(), sentence)
     }
 
     /// Describes this event for the timeline of request `id`, if it moves or ends a rollout of that request.
@@ -367,10 +386,6 @@ fn rollout_decision(comment: &str) -> Option<AuditDetail> {
     } else {
         AuditDetail::with_text(AuditKind::RolloutPromoted, rest)
     })
-}
-
-fn own_words(sentence: &str) -> &str {
-    sentence.split_once(SEPARATOR).map_or(sentence, |(words, _)| words)
 }
 
 fn after_own_words(sentence: &str) -> Option<&str> {

@@ -17,6 +17,10 @@ pub(crate) const EXTENDED: &str = "extended by ";
 /// The nodes withdraw a request with these words, in the name of the person who replaces it.
 pub(super) const REPLACEMENTS: [&str; 2] = ["amended as ", "newer settings were asked for"];
 
+pub(super) fn own_words(sentence: &str) -> &str {
+    sentence.split_once(SEPARATOR).map_or(sentence, |(words, _)| words)
+}
+
 pub(super) fn is_system(principal: &Principal) -> bool {
     *principal == Principal::nodes() || *principal == Principal::operator()
 }

@@ -6,6 +6,7 @@ use super::{BaseVersions, HeldChange, HeldState, TemporaryKind, direct_write_ind
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::publish_request::PublishRequest;
+use crate::request_names::{ById, RequestNames};
 
 impl HeldChange {
     /// A queued, permanent change that was published at log `index`, and has no keys yet.
@@ -59,8 +60,13 @@ impl HeldChange {
 
     /// What people pass to a command to name this change.
     pub fn id(&self) -> String {
+        self.id_in(&ById)
+    }
+
+    /// Like [`Self::id`], with what `names` calls the request.
+    pub fn id_in(&self, names: &dyn RequestNames) -> String {
         let request_id = self.request_id.as_ref();
-        request_id.map_or_else(|| format!("write-{}", self.index), ToString::to_string)
+        request_id.map_or_else(|| format!("write-{}", self.index), |id| names.name(id))
     }
 
     pub(crate) fn has_id(&self, id: &RequestId) -> bool {
@@ -70,8 +76,12 @@ impl HeldChange {
 
     /// How messages and audit events name this change.
     pub(crate) fn name(&self) -> String {
+        self.name_in(&ById)
+    }
+
+    pub(crate) fn name_in(&self, names: &dyn RequestNames) -> String {
         match &self.request_id {
-            Some(id) => format!("request {id}"),
+            Some(id) => format!("request {}", names.name(id)),
             None => format!("revision {}", self.index),
         }
     }

@@ -8,11 +8,13 @@ use std::sync::Arc;
 
 use confman_api::delivery::{DeliveryState, DeliveryView};
 use confman_core::access::Action;
+use confman_core::audit::StoredSentence;
 use confman_core::folder_owner::awaited_folders;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::places::{Edits, Fate};
 use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::request_names::RequestNames;
 use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped, was_untested};
 use confman_core::safeguards::RolloutScope;
 use confman_core::state::StateView as _;
@@ -24,7 +26,7 @@ use confman_store::{ReadError, SnapshotView};
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed, iter_ancestry};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
-use crate::http::request_names::name_readable;
+use crate::http::request_names::ReadableNames;
 use crate::http::routes::page_history::PageHistory;
 
 /// With several rollouts, the first of these states counts. A descendant queues what its ancestor is rolling out.
@@ -142,15 +144,19 @@ pub(super) fn of_change(
             continue;
         }
         if may_read(owner) {
-            worst = Some(of_entry(owner, rollout, change));
+            worst = Some(of_entry(
+                owner,
+                rollout,
+                change,
+                &ReadableNames::new(view, Some(caller)),
+            ));
         } else if may_read_source || relatives(namespaces, &owner.path).into_iter().any(may_read) {
             // The rollout decides what the caller's own applications get, but its details are not theirs to see.
             worst = Some(plain(state));
         }
     }
-    if let Some(mut worst) = worst {
-        worst.message = name_readable(view, caller, &worst.message);
-        return Ok(Some(worst));
+    if worst.is_some() {
+        return Ok(worst);
     }
     if let Some(replaced) = of_replaced_change(page, source, versions)? {
         return Ok(Some(replaced));
@@ -242,7 +248,7 @@ pub(super) fn find_blocked(
                 return may_read(source).then(|| plain(DeliveryState::Blocked));
             }
             Some(DeliveryView {
-                message: format!("blocked: {}", name_readable(view, caller, cause)),
+                message: format!("blocked: {cause}"),
                 rollout: Some(owner.clone()),
                 ..plain(DeliveryState::Blocked)
             })
@@ -336,14 +342,19 @@ fn state_of(rollout: &Rollout, change: &HeldChange) -> DeliveryState {
 }
 
 /// Describes an entry of the ledger of `owner`, for someone who may read that namespace.
-pub(super) fn of_entry(owner: &ConfigNamespace, rollout: &Rollout, change: &HeldChange) -> DeliveryView {
+pub(super) fn of_entry(
+    owner: &ConfigNamespace,
+    rollout: &Rollout,
+    change: &HeldChange,
+    names: &dyn RequestNames,
+) -> DeliveryView {
     let mut delivery = plain(state_of(rollout, change));
     if delivery.state == DeliveryState::Replaced {
         return delivery;
     }
     delivery.rollout = Some(owner.path.clone());
     if let HeldState::Failed(cause) = &change.state {
-        delivery.message.clone_from(cause);
+        delivery.message = StoredSentence::read(cause).compose(|id| names.name(id));
         return delivery;
     }
     if let Some(attempt) = rollout.attempt.as_ref().filter(|_| change.is_running()) {

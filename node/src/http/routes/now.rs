@@ -30,7 +30,7 @@ use crate::auth::access::{Namespaces, is_allowed, lineage};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
-use crate::http::request_names::name_readable;
+use crate::http::request_names::ReadableNames;
 use crate::http::response::reply;
 use crate::time::{log_seconds_ahead, now};
 
@@ -67,6 +67,7 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDepl
     let mut collector = Collector {
         view,
         finder,
+        names: ReadableNames::new(view, Some(&finder.caller)),
         rehearsals: BTreeMap::new(),
         found: NowView::default(),
     };
@@ -79,9 +80,6 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDepl
     collector.add_reviews()?;
     collector.add_freezes();
     collector.add_automatic_undos()?;
-    for item in &mut collector.found.items {
-        item.message = name_readable(view, &finder.caller, &item.message);
-    }
     collector
         .found
         .items
@@ -92,6 +90,7 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDepl
 struct Collector<'a, 'r> {
     view: &'a SnapshotView<'r>,
     finder: &'a ActionFinder,
+    names: ReadableNames<'a, 'r>,
     /// The rehearsals so far, by the kind of item and the namespace that made the change. They are counted apart so that
     /// one team's backlog takes no action from another team's items, or from a switch.
     rehearsals: BTreeMap<(NowKind, NamespacePath), usize>,
@@ -200,7 +199,7 @@ impl Collector<'_, '_> {
         if change.keys().next().is_some() {
             item.keys = change.keys().take(MAX_KEYS).cloned().collect();
         }
-        let mut state = delivery::of_entry(owner, rollout, change);
+        let mut state = delivery::of_entry(owner, rollout, change, &self.names);
         if self.may_read(&owner.path) {
             item.namespace.clone_from(&owner.path);
         } else {
@@ -212,7 +211,7 @@ impl Collector<'_, '_> {
             .then(|| rollout.fix_of(change))
             .flatten();
         if let Some(fix) = fix {
-            item.message = format!("{}; {} replaces it", item.message, fix.id());
+            item.message = format!("{}; {} replaces it", item.message, fix.id_in(&self.names));
         }
         let is_rehearsed = self.within_allowance(kind, &change.namespace, |collector| {
             collector.add_action(&mut item, owner, rollout, change, fix)
@@ -265,7 +264,7 @@ impl Collector<'_, '_> {
                 && request.awaits_expiry()
                 && self.may_read(&request.namespace)
             {
-                items.push((id, temporary_item(&request)));
+                items.push((id, temporary_item(&request, &self.names)));
             }
         }
         items.sort_by_key(|(_, item)| (item.kind, Reverse(item.since)));
@@ -371,12 +370,13 @@ fn is_in_manual_stage(owner: &ConfigNamespace, rollout: &Rollout) -> bool {
     stage.is_some_and(|stage| stage.is_manual && !attempt.is_urgent)
 }
 
-fn temporary_item(request: &PublishRequest) -> NowItem {
+fn temporary_item(request: &PublishRequest, names: &ReadableNames<'_, '_>) -> NowItem {
     let (kind, message) = match (request.failure(), request.terms.standby) {
-        (Some(failure), _) => (
-            NowKind::Failure,
-            format!("has expired, and cannot be taken back: {failure}"),
-        ),
+        (Some(failure), _) => {
+            let mut refusal = format!("has expired, and cannot be taken back: {failure}");
+            names.add_to(&mut refusal);
+            (NowKind::Failure, refusal)
+        }
         (None, Some(name)) => (NowKind::Switch, format!("{name} is active")),
         (None, None) => (NowKind::Temporary, request.reason().unwrap_or("will expire").to_owned()),
     };

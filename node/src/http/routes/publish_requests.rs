@@ -35,7 +35,6 @@ use confman_core::namespace::{effective_workflow, iter_lineage};
 use confman_core::publish_request::{GovernanceChange, PublishRequest, RequestState};
 use confman_core::reviewers::{assess_approval, current_evidence};
 use confman_core::state::StateView as _;
-use confman_core::warning::Warning;
 use confman_store::SnapshotView;
 use http::Response;
 
@@ -48,7 +47,7 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext, not_found, storage_problem};
 use crate::http::released_clients::shows_delivery;
-use crate::http::request_names::{name_all, name_readable};
+use crate::http::request_names::ReadableNames;
 use crate::http::response::reply;
 use crate::raft::read::ReadPoint;
 use crate::validate::MaskedRequest;
@@ -130,7 +129,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                 .into_iter()
                 .flatten()
             {
-                refusal.message = name_readable(view, &caller, &refusal.message);
+                ReadableNames::new(view, Some(&caller)).add_to(&mut refusal.message);
             }
             Ok((request, Some(refusals)))
         })
@@ -166,9 +165,6 @@ async fn with_delivery(
         if let Some(found) = &mut shown.delivery {
             found.carriers = carriers::find(view, &finder, &request)?;
             found.steps = delivery::steps::find(view, &finder.caller, &request)?;
-            for carrier in &mut found.carriers {
-                carrier.message = name_readable(view, &finder.caller, &carrier.message);
-            }
         }
         shown.unreached = unreached::find(gate, &finder.caller, &request)?;
         shown.actions = finder.for_request(view, &request)?;
@@ -198,8 +194,9 @@ pub(super) async fn view_with_review(
             let request = view.request(&loaded.id)?.unwrap_or(loaded);
             let request = gate.marked_keys(&request.namespace).mask_request(request);
             let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
+            let names = ReadableNames::new(view, caller.as_ref());
             if request.state.is_final() {
-                let mut review = review::review_view(gate, &request, None, &may_read)?;
+                let mut review = review::review_view(gate, &request, None, &may_read, &names)?;
                 if caller.is_some() && request.state == RequestState::Superseded {
                     review.conflicts = conflicts::find(gate, &request, &[])?;
                 }
@@ -216,7 +213,7 @@ pub(super) async fn view_with_review(
             if let Some((effect, cluster)) = effect.as_ref().zip(with_views) {
                 current.raise_requirements(effect, cluster);
             }
-            let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read)?;
+            let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read, &names)?;
             if let Some((caller, cluster)) = caller.as_ref().zip(cluster) {
                 let freezes = current.freezes_to_pass(&lineage, effect.as_ref(), &cluster, crate::time::now());
                 let mut own = assess_approval(&current, &lineage, &cluster.identity, &caller.login, &freezes);
@@ -226,16 +223,18 @@ pub(super) async fn view_with_review(
             if caller.is_some() && review.outdated.is_some() {
                 review.conflicts = conflicts::find(gate, &request, &review.outdated_keys)?;
             }
-            let mut warnings = validator.warnings_for_effect(view, &current, effect.as_ref(), &may_read)?;
+            let mut warnings = validator.warnings_with_names(view, &current, effect.as_ref(), &may_read, &names)?;
             if let Some(id) = &review.reverts {
-                reverted::add_warnings(&mut warnings, reverted::leftovers(gate, &current, id, &may_read)?);
+                reverted::add_warnings(
+                    &mut warnings,
+                    reverted::leftovers(gate, &current, id, &may_read, &names)?,
+                );
             }
             if let Some(effect) = &effect {
                 review.impact = caller.is_some().then(|| impact::impact_view(effect, &may_read));
                 let indirect = impact::indirect_changes(gate, &request, effect, &may_read)?;
                 review.effective.extend(indirect);
             }
-            name_requests(view, caller.as_ref(), &mut review, &mut warnings);
             Ok((review, warnings, request))
         })
         .await?;
@@ -278,23 +277,6 @@ pub(super) async fn view_with_review(
     })
 }
 
-/// Names the other requests that a review mentions. Without a `caller`, it is for the operator.
-fn name_requests(
-    view: &SnapshotView<'_>,
-    caller: Option<&AuthenticatedCaller>,
-    review: &mut ReviewView,
-    warnings: &mut [Warning],
-) {
-    let unsettled = review.unsettled.iter_mut().map(|change| &mut change.message);
-    let warned = warnings.iter_mut().map(|warning| &mut warning.message);
-    for message in unsettled.chain(warned).chain(&mut review.outdated) {
-        *message = match caller {
-            Some(caller) => name_readable(view, caller, message),
-            None => name_all(view, message),
-        };
-    }
-}
-
 fn uses_pull_requests(app: &App, path: &NamespacePath) -> bool {
     let namespace = app.reader.state().namespace(path);
     namespace.is_some_and(|namespace| namespace.settings.governance.review_rules.pull_requests.is_some())
@@ -328,23 +310,23 @@ pub(super) async fn view_after_write(
         let may_read = |path: &NamespacePath| may_read(view, Some(caller), path);
         app.validator().cheap_warnings(view, &request, &may_read)
     });
-    let (mut warnings, request) = if let Some(warnings) = inline.map_err(|error| storage_problem(&error))? {
+    // The simplest requests concern no other request, so their warnings need no names.
+    let (warnings, request) = if let Some(warnings) = inline.map_err(|error| storage_problem(&error))? {
         (warnings, request)
+    } else if request.state.is_final() {
+        (Vec::new(), request)
     } else {
         let caller = caller.clone();
         let validator = app.validator().clone();
         Box::pin(app.read_blocking(move |view| {
             let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
-            Ok((validator.request_warnings(view, &request, &may_read)?, request))
+            let names = ReadableNames::new(view, Some(&caller));
+            let effect = request.compute_effect(view, &lineage(view.namespaces(), &request.namespace))?;
+            let warnings = validator.warnings_with_names(view, &request, effect.as_ref(), &may_read, &names)?;
+            Ok((warnings, request))
         }))
         .await?
     };
-    for warning in &mut warnings {
-        warning.message = app
-            .reader
-            .state()
-            .read(|view| name_readable(view, caller, &warning.message));
-    }
     Ok(PublishRequestView {
         warnings,
         ..request_view(request)?

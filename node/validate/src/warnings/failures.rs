@@ -4,6 +4,7 @@ use confman_core::entry::VersionFailure;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
+use confman_core::request_names::RequestNames;
 use confman_core::snapshot::{Snapshot, descendant_namespaces, iter_ancestry};
 use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
@@ -63,7 +64,8 @@ pub(super) fn failure_warnings<V: Snapshot>(
     for (owner, failure, remains) in baseline.past_failures(key, value, is_stored)? {
         let may_name = |path: &NamespacePath| path == baseline.namespace || may_read(path);
         if let Some(problem) = describe_remains(&remains) {
-            messages.push(format!("{problem}: {}", describe_failure(&owner, &failure, &may_name)));
+            let cause = describe_failure(&owner, &failure, &may_name, baseline.names);
+            messages.push(format!("{problem}: {cause}"));
         }
     }
     Ok(messages
@@ -83,9 +85,16 @@ fn describe_remains(remains: &Remains) -> Option<String> {
     (!remains.edited.is_empty()).then(|| format!("this edits what a failed change set{places}, and may be the fix"))
 }
 
-fn describe_failure(owner: &NamespacePath, failure: &VersionFailure, may_name: MayRead<'_>) -> String {
+fn describe_failure(
+    owner: &NamespacePath,
+    failure: &VersionFailure,
+    may_name: MayRead<'_>,
+    names: &dyn RequestNames,
+) -> String {
     let request = failure.request_id.as_ref().filter(|_| may_name(owner));
-    let request = request.map(|id| format!(" (request {id})")).unwrap_or_default();
+    let request = request
+        .map(|id| format!(" (request {})", names.name(id)))
+        .unwrap_or_default();
     let rollout = if may_name(&failure.rollout) {
         failure.rollout.as_str()
     } else {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use confman_api::names::request_name;
 use confman_core::effect::{Edit, inheriting_descendants, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings};
@@ -404,9 +405,10 @@ fn list_usable<V: Snapshot>(view: &V, path: &NamespacePath) -> Result<Vec<Publis
 }
 
 fn warning(key: &ConfigKey, standby: &PublishRequest, consequence: &str, may_read: MayRead<'_>) -> Warning {
-    let (id, path) = (&standby.id, &standby.namespace);
+    let object = standby.object.as_ref().map(|object| object.name.as_str());
+    let (request, path) = (request_name(&standby.id, object), &standby.namespace);
     let message = match standby.terms.standby.filter(|_| may_read(path)) {
-        Some(name) => format!("the standby change {name} in {path} ({id}) {consequence}"),
+        Some(name) => format!("the standby change {name} in {path} ({request}) {consequence}"),
         None => format!("a standby change in another namespace {consequence}"),
     };
     Warning::new(Warning::DISARMS_STANDBY, key, message)

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_core::effect::{Effect, KeyEffect, ViewEffect};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
+use confman_core::request_names::RequestNames;
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{Cause, Stack};
 use confman_core::value::ConfigValue;
@@ -35,7 +36,12 @@ pub(super) fn request_warnings<V: Snapshot>(
 
 /// Warns about the temporary overrides behind which descendants cannot test a staged `request`. A descendant with its own
 /// rollout tests it later.
-pub(super) fn hidden_change_warnings(request: &PublishRequest, effect: &Effect, may_read: MayRead<'_>) -> Vec<Warning> {
+pub(super) fn hidden_change_warnings(
+    request: &PublishRequest,
+    effect: &Effect,
+    may_read: MayRead<'_>,
+    names: &dyn RequestNames,
+) -> Vec<Warning> {
     let mut warnings = Vec::new();
     if request.terms.standby.is_some() {
         return warnings;
@@ -52,7 +58,7 @@ pub(super) fn hidden_change_warnings(request: &PublishRequest, effect: &Effect, 
                 continue;
             }
             let cause = if may_read(&hiding.change.namespace) {
-                hiding.to_string()
+                hiding.describe(names)
             } else {
                 "it is in a namespace below; wait for its end".to_owned()
             };
@@ -131,7 +137,7 @@ fn replacement_warnings<V: Snapshot>(
         warnings.push(Warning::new(
             code,
             change.key,
-            format!("this {consequence}: {temporary}{gap}"),
+            format!("this {consequence}: {}{gap}", temporary.describe(baseline.names)),
         ));
     }
     Ok(warnings)
@@ -159,7 +165,7 @@ fn unfinished_warnings<V: Snapshot>(
     let mut warnings = Vec::new();
     for unsettled in baseline.carried_changes(key, stack, lasting.as_ref())? {
         if !unsettled.is_passing() && kept.iter().all(|other| other.change.index != unsettled.change.index) {
-            let id = unsettled.change.id();
+            let id = unsettled.change.id_in(baseline.names);
             let message = format!("{id} has not finished its rollout, and this replaces its change");
             warnings.push(Warning::new(Warning::REPLACES_UNFINISHED, key, message));
         }

@@ -8,18 +8,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::audit::{AuditBookmark, AuditEnd, AuditEventWithDetail, AuditKind, AuditLine, VerifiedChain};
+use confman_api::audit::{
+    AuditBookmark, AuditEnd, AuditEventWithDetail, AuditKind, AuditLine, StoredSentence, VerifiedChain,
+};
 use confman_api::client::{AuditOrder, AuditQuery, ClientError};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_api::limits;
 use confman_api::listing::Paging;
-use confman_api::names::is_uid;
+use confman_api::names::request_name;
 use confman_api::setting_name::to_shown;
 use confman_api::watch::ChangeKind;
 use confman_translate::pull_requests;
 use serde_json::json;
 
-use super::activity::describe_change;
+use super::activity::{collect_first, describe_change};
 use super::key_path::{self, Purpose};
 use crate::backend::{Backend, Target};
 use crate::candidates;
@@ -165,37 +167,35 @@ async fn fetch_newest_events(
     key: Option<&ConfigKey>,
     args: &Audit,
 ) -> Result<Vec<AuditEventWithDetail>, Failure> {
-    let limit = usize::from(args.limit);
     let query = AuditQuery {
         key: key.cloned(),
         kind: args.kind,
         ..AuditQuery::default()
     };
     let is_selective = args.values || args.kind.is_some();
-    let mut paging = Some(Paging {
-        limit: Some(if is_selective { limits::PAGE_SIZE.value } else { limit }),
-        cursor: None,
-    });
-    let mut events = Vec::new();
-    // A page may be short even though more events follow.
-    while let Some(next) = paging.filter(|_| events.len() < limit) {
-        let page = nodes
+    // One event beyond the limit shows that there are more.
+    let page_size = if is_selective {
+        limits::PAGE_SIZE.value
+    } else {
+        limits::PAGE_SIZE.value.min(usize::from(args.limit) + 1)
+    };
+    let is_wanted = |AuditEventWithDetail { event, .. }: &AuditEventWithDetail| {
+        !args.values || (ChangeKind::from_action(event.action) == ChangeKind::Values && event.change.is_some())
+    };
+    let events = Box::pin(collect_first(args.limit, async |mut paging: Paging| {
+        paging.limit = Some(page_size);
+        let listed = nodes
             .client
-            .list_audit_events_with_detail(namespace, &query, AuditOrder::NewestFirst, &next)
+            .list_audit_events_with_detail(namespace, &query, AuditOrder::NewestFirst, &paging)
             .await;
-        let what = || match key {
-            Some(key) => shown_path(namespace, key),
-            None => namespace.to_string(),
-        };
-        let page = page.map_err(|error| nodes.to_failure(&format!("read the audit log of {}", what()), &error))?;
-        paging = page.next_page();
-        let is_wanted = |AuditEventWithDetail { event, .. }: &AuditEventWithDetail| {
-            !args.values || (ChangeKind::from_action(event.action) == ChangeKind::Values && event.change.is_some())
-        };
-        events.extend(page.items.into_iter().filter(is_wanted));
-    }
-    events.truncate(limit);
-    Ok(events)
+        listed.map(|mut page| {
+            page.items.retain(is_wanted);
+            page
+        })
+    }))
+    .await;
+    let what = key.map_or_else(|| namespace.to_string(), |key| shown_path(namespace, key));
+    events.map_err(|error| nodes.to_failure(&format!("read the audit log of {what}"), &error))
 }
 
 /// Verifies the audit log's hash chain on the client, so that a dishonest node would have to break SHA-256 to forge it.
@@ -270,33 +270,20 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
     })
 }
 
-/// Returns the UIDs in the comments of `events`, and with `has_requests` the IDs of their requests.
+/// Returns the requests that the comments of `events` refer to, and with `has_requests` their own requests.
 fn shown_ids(events: &[AuditEventWithDetail], has_requests: bool) -> BTreeSet<RequestId> {
     let mut ids = BTreeSet::new();
-    for AuditEventWithDetail { event, .. } in events {
-        let workflow = event.workflow.as_ref().filter(|_| has_requests);
+    for item in events {
+        let workflow = item.event.workflow.as_ref().filter(|_| has_requests);
         ids.extend(workflow.map(|workflow| workflow.request_id.clone()));
-        ids.extend(first_uids(event.comment.as_deref().unwrap_or_default()));
+        ids.extend(read_comment(item).requests());
     }
     ids
 }
 
-/// The table shows only the start of a comment, so later UIDs are not worth a lookup.
-fn first_uids(text: &str) -> impl Iterator<Item = RequestId> {
-    text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-')
-        .filter(|word| is_uid(word))
-        .filter_map(|word| RequestId::parse(word).ok())
-        .take(4)
-}
-
-fn name_requests(text: &str, objects: &RequestObjects) -> String {
-    let mut shown = text.to_owned();
-    for id in first_uids(text) {
-        if let Some(object) = objects.get(&id) {
-            shown = shown.replace(id.as_str(), &object.name);
-        }
-    }
-    shown
+fn read_comment(item: &AuditEventWithDetail) -> StoredSentence<'_> {
+    let event = &item.event;
+    event.read_sentence(event.comment.as_deref().unwrap_or_default())
 }
 
 fn format_table(
@@ -311,6 +298,7 @@ fn format_table(
     headings.extend(has_requests.then_some("REQUEST"));
     headings.extend(wide.then_some("EVENT"));
     let mut table = Table::new(&headings);
+    let name_of = |id: &RequestId| request_name(id, objects.get(id).map(|object| object.name.as_str())).to_owned();
     for item in events {
         let event = &item.event;
         let resource = &event.resource;
@@ -321,10 +309,7 @@ fn format_table(
         let version = event.change.as_ref().and_then(|change| change.new_version);
         let comment = match event.workflow.as_ref().and_then(|it| it.pull_request.as_ref()) {
             Some(pull) => pull_requests::describe(&pull.url, pull.approvals.iter().map(|it| &it.principal)),
-            None => excerpt(
-                &name_requests(event.comment.as_deref().unwrap_or_default(), objects),
-                50,
-            ),
+            None => excerpt(&read_comment(item).compose(name_of), 50),
         };
         let mut row: Vec<Cell> = vec![
             Cell::styled(event.time.to_string(), DIM),
@@ -334,10 +319,7 @@ fn format_table(
             Cell::optional(version),
             comment.into(),
         ];
-        let request = event
-            .workflow
-            .as_ref()
-            .map(|workflow| name_requests(workflow.request_id.as_str(), objects));
+        let request = event.workflow.as_ref().map(|workflow| name_of(&workflow.request_id));
         row.extend(changes.map(|_| Cell::optional(found.map(|change| &change.values))));
         row.extend(has_requests.then(|| Cell::optional(request)));
         row.extend(wide.then(|| event.id.as_str().into()));

@@ -87,13 +87,7 @@ pub(crate) async fn revert(options: &Options, args: &Revert) -> Result<(), Failu
         Some(other) => with_namespace(other, submission).await,
         None => submission.await,
     };
-    // The nodes' messages name the request by its ID, so substitute the name that the user gave.
-    let result = submitted.map_err(|failure| {
-        failure
-            .kind
-            .with_message(failure.message.replace(id.as_str(), &args.request))
-    });
-    editor.finish(result)
+    editor.finish(submitted)
 }
 
 async fn submit_revert(

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman_api::audit::AuditKind;
+use confman_api::audit::{AuditKind, StoredSentence};
 use confman_api::client::{AuditOrder, AuditQuery, RequestFilter};
 use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView, FINISHED};
 use confman_api::internal::Operation;
@@ -58,7 +58,7 @@ impl Plan {
             .body
             .targets
             .iter()
-            .map(|it| self.with_names(to_shown(&it.to_string()).into_owned()))
+            .map(|it| self.with_names(&it.to_string()))
             .collect();
         let fields = format_fields([
             ("Erases", targets.join("\n")),
@@ -90,22 +90,25 @@ impl Plan {
         let mut table = Table::new(&["NAMESPACE", "COPY", "PLAN"]);
         for copy in copies {
             let plan = match &copy.kept {
-                Some(why) => Cell::styled(self.with_names(format!("stays: {}", to_shown(why))), WARNING),
+                Some(why) => Cell::styled(format!("stays: {}", self.with_names(why)), WARNING),
                 None => "erase".into(),
             };
-            let place = self.with_names(to_shown(&copy.place).into_owned());
+            let place = self.with_names(&copy.place);
             table.add_row([copy.namespace.as_str().into(), place.into(), plan]);
         }
         table.to_string()
     }
 
     /// The nodes name a request by the UID of its object, which users do not know.
-    fn with_names(&self, text: String) -> String {
-        let named = self
-            .objects
-            .iter()
-            .filter_map(|it| Some((it.metadata.uid.as_ref()?, it)));
-        named.fold(text, |text, (uid, object)| text.replace(uid, &object.name_any()))
+    fn with_names(&self, sentence: &str) -> String {
+        let composed = StoredSentence::read(sentence).compose(|id| {
+            let object = self
+                .objects
+                .iter()
+                .find(|it| it.metadata.uid.as_deref() == Some(id.as_str()));
+            object.map_or_else(|| id.to_string(), PublishRequest::name_any)
+        });
+        to_shown(&composed).into_owned()
     }
 
     /// Names the objects of the closed requests with a copy, and those whose diff shows it as the old value. The

@@ -25,7 +25,7 @@ import { CutContext } from "../../diff/cut";
 import { EffectiveChanges } from "../../diff/inherited";
 import { isOnStandby, pendingEnd } from "../../terms";
 import { count, shortDigest, splitLinks } from "../../text";
-import { plainLoosening, reasonOf, requestName, titleOf, undoCause } from "../../title";
+import { plainLoosening, reasonOf, requestName, titleOf } from "../../title";
 import { isUnreviewed } from "../../unreviewed";
 import { urls } from "../../urls";
 import { EraseSection } from "../erasure/EraseSection";
@@ -229,7 +229,7 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
   const waiting =
     isPublishable && state === "Approved" && !recoversAdmins && !isOnStandby(request) ? review?.waiting : undefined;
   const end = pendingEnd(request);
-  const cause = undoCause(request);
+  const cause = request.undone?.comment;
   const loosening = governance?.settings ?? governance?.cluster;
   return (
     <>

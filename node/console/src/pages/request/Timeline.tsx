@@ -15,7 +15,6 @@ import { Countdown, Time } from "../../components/Time";
 import { KeyName, Message } from "../../components/Visible";
 import { isErasableText } from "../../erasure";
 import { capitalized, withoutCause } from "../../text";
-import { undoCause } from "../../title";
 import { isUnreviewed } from "../../unreviewed";
 import { urls } from "../../urls";
 import { EraseButton } from "../erasure/EraseButton";
@@ -57,7 +56,7 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
         .filter(({ position }) => position.index !== next);
     }),
     // The notice at the top of the page gives the cause of an undo.
-    ...(delivery?.steps ?? []).map((step) => ({ ...step, message: withoutCause(step.message, undoCause(request)) })),
+    ...(delivery?.steps ?? []).map((step) => ({ ...step, message: withoutCause(step.message, undone?.comment) })),
     ...(undone ? [{ at: undone.at, requestId: id, kind: "Undone", actor: undone.by }] : []),
     ...(comments.data ?? []).map((comment): Entry => ({
       ...comment,

@@ -12,12 +12,13 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{effective_workflow, iter_lineage};
 use confman_core::principal::Principal;
 use confman_core::publish_request::PublishRequest;
+use confman_core::request_names::RequestNames as _;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{inheritance_layers, lineage};
-use crate::http::request_names::name_readable;
+use crate::http::request_names::ReadableNames;
 use crate::http::routes::audit::values::{LoadError, PUBLISHING_ACTIONS, ValueLoader};
 use crate::http::routes::delivery;
 use crate::http::routes::page_history::PageHistory;
@@ -46,6 +47,7 @@ pub(super) fn describe(
         ),
         None => (&event.actor.principal, Vec::new(), event.comment.as_deref()),
     };
+    let names = ReadableNames::new(scan.view, Some(&scan.caller));
     Ok(ActivityView {
         index: event.position.index,
         time: event.time,
@@ -61,7 +63,7 @@ pub(super) fn describe(
         rollout_step: event
             .rollout_step()
             .filter(|_| may_read)
-            .map(|step| name_readable(scan.view, &scan.caller, &step)),
+            .map(|step| event.read_sentence(&step).compose(|id| names.name(id))),
         settings: None,
         keys: Vec::new(),
         delivery: None,

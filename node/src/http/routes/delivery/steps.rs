@@ -6,12 +6,13 @@ use confman_api::delivery::DeliveryStep;
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
 use confman_core::publish_request::PublishRequest;
+use confman_core::request_names::RequestNames as _;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
 
 use super::relatives;
 use crate::auth::access::is_allowed;
 use crate::auth::caller::AuthenticatedCaller;
-use crate::http::request_names::name_readable;
+use crate::http::request_names::ReadableNames;
 
 /// How many events after the publish are searched.
 const MAX_EVENTS: usize = 2000;
@@ -41,6 +42,7 @@ pub(in crate::http::routes) fn find(
         limit: 1,
         walk: MAX_EVENTS,
     };
+    let names = ReadableNames::new(view, Some(caller));
     let mut steps = Vec::new();
     let mut last_index = None;
     view.audit_in_subtree(root, range, |event| {
@@ -54,7 +56,7 @@ pub(in crate::http::routes) fn find(
                 at: event.time,
                 by: event.actor.principal.clone(),
                 namespace: event.resource.namespace.clone(),
-                message: name_readable(view, caller, &message),
+                message: event.read_sentence(&message).compose(|id| names.name(id)),
             });
         }
         FilterAction::PassOver

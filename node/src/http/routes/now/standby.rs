@@ -22,8 +22,10 @@ impl Collector<'_, '_> {
             }
         }
         items.sort_by_key(|item| (item.kind, item.until));
-        let items = self.limit(items);
-        self.found.items.extend(items);
+        for mut item in self.limit(items) {
+            self.names.add_to(&mut item.message);
+            self.found.items.push(item);
+        }
         Ok(())
     }
 }

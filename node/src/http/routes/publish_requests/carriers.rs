@@ -7,6 +7,7 @@ use confman_core::access::Action;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::places::{Edits, Fate, Place};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
+use confman_core::request_names::RequestNames as _;
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
 use confman_core::text::is_file;
@@ -18,7 +19,7 @@ use super::actions::ActionFinder;
 use super::edits::replaced_version;
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
-use crate::http::request_names::name_readable;
+use crate::http::request_names::ReadableNames;
 use crate::validate::Gate;
 
 const MAX_CARRIERS: usize = 20;
@@ -48,9 +49,6 @@ pub(in crate::http::routes) async fn after_taking_back(
         }
         found.retain(|carrier| !ids.contains(&carrier.request));
         found.truncate(MAX_CARRIERS);
-        for carrier in &mut found {
-            carrier.message = name_readable(view, &finder.caller, &carrier.message);
-        }
         Ok(found)
     });
     found.await.unwrap_or_default()
@@ -307,10 +305,12 @@ impl Search<'_, '_> {
     }
 
     fn add(&mut self, id: String, namespace: &NamespacePath, key: &ConfigKey, what: &str, action: Option<ActionView>) {
+        let names = ReadableNames::new(self.gate.view, Some(&self.finder.caller));
+        let carrier = RequestId::parse(&id).map_or_else(|_| id.clone(), |parsed| names.name(&parsed));
         self.found.push(CarrierView {
             message: format!(
-                "{} changed {}, and {id} in {namespace} {what}",
-                self.request.id,
+                "{} changed {}, and {carrier} in {namespace} {what}",
+                names.name(&self.request.id),
                 key.shown()
             ),
             request: id,

@@ -13,6 +13,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, OpenRequest};
 use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
+use confman_core::request_names::ById;
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueError};
 use http::header::LOCATION;
@@ -132,7 +133,7 @@ async fn dry_run(
         let revert = request.clone();
         // Loading the reverted request has shown that the caller may read it.
         leftovers = app
-            .read_values(move |gate| reverted::leftovers(gate, &revert, &id, &|_| true))
+            .read_values(move |gate| reverted::leftovers(gate, &revert, &id, &|_| true, &ById))
             .await?;
     }
     let mut view = view_with_review(app, *request, Some(ctx.authenticated()?)).await?;

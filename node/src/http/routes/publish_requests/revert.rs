@@ -9,6 +9,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::places::{Edits, Fate};
 use confman_core::publish_request::{KeyChange, Operation, PublishRequest, RequestState, RequestedChange};
+use confman_core::request_names::RequestNames as _;
 use confman_core::rollout::HeldChange;
 use confman_core::state::StateView as _;
 use confman_core::text::is_file;
@@ -22,6 +23,7 @@ use crate::http::App;
 use crate::http::extract::body::invalid_value_problem;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::released_clients::drops_planned_values;
+use crate::http::request_names::ReadableNames;
 use crate::merge::{MAX_LINES, ValueEdit, count_lines};
 use crate::validate::Gate;
 use crate::validate::baseline::superseding_version;
@@ -45,7 +47,8 @@ pub(super) async fn load_request(
     let request =
         request.ok_or_else(|| Problem::from_rejection(Rejection::RequestNotFound { request_id: id.clone() }))?;
     if request.state != RequestState::Published || request.inverse_changes().next().is_none() {
-        return Err(conflict(format!("publish request {id} has not published any value")));
+        let name = state.read(|view| ReadableNames::new(view, Some(caller)).name(id));
+        return Err(conflict(format!("publish request {name} has not published any value")));
     }
     Ok(request)
 }
@@ -62,9 +65,11 @@ pub(super) async fn changes_to_revert(
     let namespace = namespace.clone();
     let resolved = resolved.into_iter().map(|file| resolved_change(&request, file));
     let resolved = resolved.collect::<Result<Vec<_>, _>>()?;
+    let caller = ctx.authenticated()?.clone();
     let plan = app.read_values(move |gate| {
         let plan = plan_revert(gate, &request, &namespace, &resolved)?;
-        Ok(plan.map_err(|refusal| refusal.into_problem(&request.id)))
+        let names = ReadableNames::new(gate.view, Some(&caller));
+        Ok(plan.map_err(|refusal| refusal.into_problem(&names.name(&request.id))))
     });
     let changes = plan.await??;
     // Without its value, a `Put` would publish the key's draft.
@@ -134,7 +139,7 @@ impl Refusal {
             .collect()
     }
 
-    fn into_problem(self, id: &RequestId) -> Problem {
+    fn into_problem(self, name: &str) -> Problem {
         let files = match self {
             Self::Explained(detail) => return conflict(detail),
             Self::Conflicts(files) | Self::Overwritten(files) => files,
@@ -145,7 +150,7 @@ impl Refusal {
                 continue;
             }
             let Some(text) = ValueEdit::new(&file.key, &file.after, &file.before).mark_conflicts(&file.current) else {
-                return conflict(describe_unmergeable(&file.key, id));
+                return conflict(describe_unmergeable(&file.key, name));
             };
             conflicts.push(ConflictedFile {
                 key: file.key,
@@ -154,11 +159,13 @@ impl Refusal {
             });
         }
         if conflicts.is_empty() {
-            return conflict(format!("the lines of publish request {id} have been reverted already"));
+            return conflict(format!(
+                "the lines of publish request {name} have been reverted already"
+            ));
         }
         let keys: Vec<_> = conflicts.iter().map(|file| file.key.as_str()).collect();
         let detail = format!(
-            "later changes of {} conflict with reverting publish request {id}; to choose the lines, run `revert` with --resolve",
+            "later changes of {} conflict with reverting publish request {name}; to choose the lines, run `revert` with --resolve",
             keys.join(", ")
         );
         Problem {
@@ -168,8 +175,8 @@ impl Refusal {
     }
 }
 
-fn describe_unmergeable(key: &ConfigKey, id: &RequestId) -> String {
-    format!("later changes of {key} conflict with reverting publish request {id}; submit the values that you want")
+fn describe_unmergeable(key: &ConfigKey, name: &str) -> String {
+    format!("later changes of {key} conflict with reverting publish request {name}; submit the values that you want")
 }
 
 /// A file that is no secret, as it was before and after the request, and as it is now. Its conflicts are marked only for
@@ -215,7 +222,12 @@ pub(super) fn plan_revert(
             Reverted::NothingLeft => {}
             Reverted::Overwritten(file) => overwritten.push(*file),
             Reverted::Conflict(file) => conflicts.push(*file),
-            Reverted::Unmergeable => return Ok(Err(Refusal::Explained(describe_unmergeable(change.key, &request.id)))),
+            Reverted::Unmergeable => {
+                return Ok(Err(Refusal::Explained(describe_unmergeable(
+                    change.key,
+                    request.id.as_str(),
+                ))));
+            }
         }
     }
     if !conflicts.is_empty() {

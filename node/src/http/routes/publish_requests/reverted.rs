@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::places::{Edits, Fate, Place};
 use confman_core::publish_request::PublishRequest;
+use confman_core::request_names::RequestNames;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_core::warning::Warning;
@@ -79,6 +80,7 @@ pub(super) fn leftovers(
     revert: &PublishRequest,
     id: &RequestId,
     may_read: &dyn Fn(&NamespacePath) -> bool,
+    names: &dyn RequestNames,
 ) -> Result<Vec<Warning>, ReadError> {
     let (view, namespace) = (gate.view, &revert.namespace);
     let is_reachable = |source: &NamespacePath| source == namespace || (namespace.is_below(source) && may_read(source));
@@ -88,6 +90,7 @@ pub(super) fn leftovers(
     else {
         return Ok(Vec::new());
     };
+    let name = names.name(id);
     let is_own = request.namespace == *namespace;
     let proposed: BTreeMap<_, _> = revert.changes().map(|change| (change.key, change)).collect();
     let mut history = History::new(view);
@@ -103,7 +106,7 @@ pub(super) fn leftovers(
             || gate.has_secrets(replaced.iter().chain(&current));
         if is_secret {
             if is_own && given.is_none() {
-                let message = format!("this secret of request {id} is not reverted, and secrets are not compared");
+                let message = format!("this secret of request {name} is not reverted, and secrets are not compared");
                 warnings.push(Warning::new(Warning::NOT_REVERTED, key, message));
             }
             continue;
@@ -117,12 +120,12 @@ pub(super) fn leftovers(
         let mut fates = Edits::between(key, before, change.value).fates_in(result);
         // A descendant's other value is its own, and no edit of the request's.
         fates.retain(|(_, fate)| is_own || *fate == Fate::Kept);
-        warnings.extend(describe(key, id, &fates));
+        warnings.extend(describe(key, &name, &fates));
     }
     Ok(warnings)
 }
 
-fn describe(key: &ConfigKey, id: &RequestId, fates: &[(Place, Fate)]) -> Vec<Warning> {
+fn describe(key: &ConfigKey, request: &str, fates: &[(Place, Fate)]) -> Vec<Warning> {
     let mut warnings = Vec::new();
     for (wanted, how) in [(Fate::Kept, "as changed by"), (Fate::Edited, "as edited since")] {
         let places = fates.iter().filter(|(_, fate)| *fate == wanted);
@@ -131,7 +134,7 @@ fn describe(key: &ConfigKey, id: &RequestId, fates: &[(Place, Fate)]) -> Vec<War
         for names in names.chunks(PLACES_PER_WARNING) {
             let names = names.join(", ");
             let what = if names.is_empty() { "the value" } else { &names };
-            let message = format!("this revert leaves {what} {how} request {id}; amend it if that must go too");
+            let message = format!("this revert leaves {what} {how} request {request}; amend it if that must go too");
             warnings.push(Warning::new(Warning::NOT_REVERTED, key, message));
         }
     }

@@ -24,6 +24,7 @@ use serde::Serialize;
 
 use crate::auth::access::lineage;
 use crate::budget::large_work::diff;
+use crate::http::request_names::ReadableNames;
 use crate::time::now;
 use crate::validate::baseline::{Baseline, superseding_version};
 use crate::validate::{Gate, MayRead};
@@ -35,6 +36,7 @@ pub(super) fn review_view(
     request: &PublishRequest,
     effect: Option<&Effect>,
     may_read: MayRead<'_>,
+    names: &ReadableNames<'_, '_>,
 ) -> Result<ReviewView, ReadError> {
     let view = gate.view;
     let lineage = lineage(view.namespaces(), &request.namespace);
@@ -48,7 +50,10 @@ pub(super) fn review_view(
         eligible_subjects(request, &lineage, identity)
     };
     let (mut last_version, mut outdated_keys) = (None, Vec::new());
-    let outdated = outdated_reason(view, request, effect)?;
+    let mut outdated = outdated_reason(view, request, effect)?;
+    if let Some(reason) = &mut outdated {
+        names.add_to(reason);
+    }
     if outdated.is_none() && !request.state.is_final() {
         // Clients take a `lastVersion` other than `baseVersion` for a conflict. This request is not outdated, so report
         // its base even if the key has later versions.
@@ -80,7 +85,7 @@ pub(super) fn review_view(
             outdated_keys.push(key);
         }
     }
-    let mut baseline = Baseline::new(gate, &request.namespace)?;
+    let mut baseline = Baseline::new(gate, &request.namespace)?.with_names(names);
     let key_diffs = request
         .effective_changes()
         .map(|change| changes::diff_for_request(&mut baseline, request, &change, effect));

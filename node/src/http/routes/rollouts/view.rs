@@ -9,6 +9,7 @@ use confman_api::rollout::{
 use confman_core::digest::Digest;
 use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::namespace::{ConfigNamespace, effective_workflow, inheritance_chain, iter_lineage};
+use confman_core::request_names::RequestNames;
 use confman_core::rollout::{Attempt, HeldChange, HeldState, Rollout, direct_write_id, waits_for_ancestor};
 use confman_core::safeguards::{RolloutPlan, RolloutScope};
 use confman_core::state::StateView as _;
@@ -18,7 +19,7 @@ use confman_store::{ReadError, SnapshotView};
 use super::readers::{belongs_to, reader_views};
 use super::stages::stage_views;
 use crate::auth::access::lineage;
-use crate::http::request_names::name_all;
+use crate::http::request_names::ReadableNames;
 use crate::readers::ReaderRecord;
 use crate::time::now;
 
@@ -201,6 +202,7 @@ fn explain_wait(
     lineage: &[Arc<ConfigNamespace>],
     change: &HeldChange,
     unmet_need: Option<&HeldChange>,
+    names: &dyn RequestNames,
 ) -> Option<String> {
     let own = &lineage.first()?.path;
     let range = (change.first_index, change.index);
@@ -220,24 +222,24 @@ fn explain_wait(
             return Some(format!(
                 "it corrects {}, which has failed, and keeps a part of it; if that part is sound, run \
                  `kubectl confman rollout promote {own} --request {}`",
-                needed.id(),
-                change.id()
+                needed.id_in(names),
+                change.id_in(names)
             ));
         }
         let revertible = needed.request_id.as_ref().filter(|_| needed.has_failed());
         let revert = revertible
-            .map(|id| format!(", which `kubectl confman revert {id}` takes out"))
+            .map(|id| format!(", which `kubectl confman revert {}` takes out", names.arguments(id)))
             .unwrap_or_default();
         return Some(format!(
             "it includes values of an earlier change{revert}: {}",
-            Unsettled::in_rollout(own, needed)
+            Unsettled::in_rollout(own, needed).describe(names)
         ));
     }
     if !change.hidden_by.is_empty() && !change.is_urgent {
         return Some(format!(
             "a temporary value hides one of its keys, so no stage would test it; wait for that to end, or run \
              `kubectl confman rollout promote {own} --request {}`",
-            change.id()
+            change.id_in(names)
         ));
     }
     change.kept_by.as_ref().map(|_| format!("it {KEPT}"))
@@ -271,7 +273,7 @@ fn change_view(
         HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
         HeldState::Queued => (
             RolloutChangeState::Queued,
-            explain_wait(lineage, change, unmet_need).map(|why| name_all(state, &why)),
+            explain_wait(lineage, change, unmet_need, &ReadableNames::new(state, None)),
         ),
     };
     Ok(RolloutChangeView {
