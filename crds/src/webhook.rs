@@ -82,9 +82,9 @@ pub enum WebhookEvent {
     Approved,
     /// A request was rejected.
     Rejected,
-    /// A value went live, or was deleted.
+    /// A value was published or deleted. A rollout may still withhold the change.
     Published,
-    /// An earlier value went live again.
+    /// An earlier value was published again.
     RolledBack,
     /// A value is older than its schema allows, and should be rotated.
     RotationDue,

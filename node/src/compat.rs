@@ -568,7 +568,7 @@ mod methods {
             Self::from_event(event, audit_event, cluster_id)
         }
         pub fn body(&self, format: confman_core::webhook::WebhookFormat) -> Vec<u8> {
-            self.body_with_link(format, None)
+            self.render(None, format, None)
         }
     }
     impl Feed {

@@ -102,6 +102,8 @@ pub enum Feature {
     LateParents,
     /// The stages of a rollout can test a deploy on top of a temporary value.
     DeployTrials,
+    /// A webhook for all events is told how the rollout of each change has ended.
+    OutcomeWebhooks,
 }
 
 impl Feature {
@@ -143,7 +145,7 @@ impl Feature {
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
             Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts | Self::UnreviewedRequests => 7,
-            Self::InstantRollbackRequests | Self::LateParents | Self::DeployTrials => 8,
+            Self::InstantRollbackRequests | Self::LateParents | Self::DeployTrials | Self::OutcomeWebhooks => 8,
         }
     }
 

@@ -134,9 +134,9 @@ pub enum WebhookEvent {
     Submitted,
     Approved,
     Rejected,
-    /// A new value, or a deletion, went live.
+    /// A new value, or a deletion, was published. A rollout may still withhold it.
     Published,
-    /// An earlier value went live again.
+    /// An earlier value was published again.
     RolledBack,
     /// A live value is older than its schema allows.
     RotationDue,
@@ -232,11 +232,35 @@ pub fn deliveries_for<'a>(
     event_id: &str,
     at: Timestamp,
 ) -> Vec<Delivery> {
+    deliveries_to(lineage, |target| target.subscribes_to(event), event, event_id, at)
+}
+
+/// Like [`deliveries_for`], for the outcome of a rollout. It is queued as [`WebhookEvent::Published`], and the node
+/// tells the two apart by the audit event.
+///
+/// Only targets for all events get it. Released clients cannot read a `ConfigNamespace` that names a new event, and a
+/// receiver of `published` alone may take every message for a publish.
+pub(crate) fn deliveries_for_outcome<'a>(
+    lineage: impl IntoIterator<Item = (&'a NamespacePath, &'a [WebhookTarget])>,
+    event_id: &str,
+    at: Timestamp,
+) -> Vec<Delivery> {
+    let wants_all = |target: &WebhookTarget| target.events.is_empty();
+    deliveries_to(lineage, wants_all, WebhookEvent::Published, event_id, at)
+}
+
+fn deliveries_to<'a>(
+    lineage: impl IntoIterator<Item = (&'a NamespacePath, &'a [WebhookTarget])>,
+    is_subscribed: impl Fn(&WebhookTarget) -> bool,
+    event: WebhookEvent,
+    event_id: &str,
+    at: Timestamp,
+) -> Vec<Delivery> {
     let mut deliveries = Vec::new();
     for (distance, (namespace, targets)) in lineage.into_iter().enumerate() {
         let subscribed = targets
             .iter()
-            .filter(|target| (distance == 0 || target.recursive) && target.subscribes_to(event));
+            .filter(|target| (distance == 0 || target.recursive) && is_subscribed(target));
         deliveries.extend(subscribed.map(|target| Delivery::new(namespace, &target.name, event, event_id, at)));
     }
     deliveries

@@ -213,8 +213,8 @@ impl WebhookDispatcher {
             .find_target(delivery)
             .ok_or(PrepareError::Failed(FailureCause::TargetRemoved))?;
         let (reader, pending) = (outbox.clone(), delivery.clone());
-        let details = tokio::task::spawn_blocking(move || reader.load_event_details(&pending)).await;
-        let details = details.map_err(|_| OutboxError::Stopping)??;
+        let content = tokio::task::spawn_blocking(move || reader.load_content(&pending)).await;
+        let (details, ending) = content.map_err(|_| OutboxError::Stopping)??;
         let dir = self.inner.secrets_dir.as_deref();
         let loaded = WebhookSecrets::load(dir, &target.secret, &delivery.namespace).await;
         let usable = loaded.and_then(|secrets| match target.format {
@@ -232,7 +232,7 @@ impl WebhookDispatcher {
                 "a webhook secret cannot be used");
             PrepareError::Failed(FailureCause::SecretUnusable)
         })?;
-        let body = details.body_with_link(target.format, self.inner.console_url.as_deref());
+        let body = details.render(ending, target.format, self.inner.console_url.as_deref());
         let timestamp_s = now().as_millis() / 1000;
         let message = Message {
             url: &target.url,

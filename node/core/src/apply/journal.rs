@@ -14,7 +14,9 @@ use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, PullRequestRecord, RequestedChange};
 use crate::state::{Change, StateView};
-use crate::webhook::{Delivery, TargetHealth, TargetName, WebhookEvent, deliveries_for};
+use crate::webhook::{
+    Delivery, TargetHealth, TargetName, WebhookEvent, WebhookTarget, deliveries_for, deliveries_for_outcome,
+};
 
 use super::StateUpdate;
 use super::caller::Caller;
@@ -231,8 +233,7 @@ impl Journal {
         self.changes.push(Change::AppendAudit(Box::new(event)));
     }
 
-    /// Queues a delivery of the last recorded audit event for each webhook in `lineage` that subscribes to `event`. A
-    /// target whose queue is full is skipped.
+    /// Queues a delivery of the last recorded audit event for each webhook in `lineage` that subscribes to `event`.
     pub(crate) fn enqueue_webhooks<V: StateView>(
         &mut self,
         context: &Context<'_, V>,
@@ -240,16 +241,36 @@ impl Journal {
         event: WebhookEvent,
     ) -> ApplyResult<(), V> {
         let event_id = AuditEvent::format_id(self.position.index, self.next_seq.saturating_sub(1));
-        let targets = inheritance_chain(iter_lineage(lineage))
-            .map(|namespace| (&namespace.path, namespace.settings.webhooks.as_slice()));
-        for delivery in deliveries_for(targets, event, &event_id, self.time) {
+        let deliveries = deliveries_for(webhook_targets(lineage), event, &event_id, self.time);
+        self.enqueue(context, deliveries)
+    }
+
+    /// Returns the deliveries of the next audit event, which must be the outcome of a rollout.
+    pub(crate) fn outcome_deliveries<V: StateView>(
+        &self,
+        context: &Context<'_, V>,
+        lineage: &Lineage,
+    ) -> Vec<Delivery> {
+        if !context.has(Feature::OutcomeWebhooks) {
+            return Vec::new();
+        }
+        deliveries_for_outcome(webhook_targets(lineage), &self.next_event_id(), self.time)
+    }
+
+    /// Queues `deliveries`. A target whose queue is full is skipped.
+    pub(crate) fn enqueue<V: StateView>(
+        &mut self,
+        context: &Context<'_, V>,
+        deliveries: Vec<Delivery>,
+    ) -> ApplyResult<(), V> {
+        for delivery in deliveries {
             let target_key = (delivery.namespace.clone(), delivery.target.clone());
             let health = match self.target_health.entry(target_key) {
                 Entry::Occupied(occupied) => occupied.into_mut(),
                 Entry::Vacant(target_key) => target_key.insert(load_target_health(context, &delivery)?),
             };
             // Any viewer can comment, and must not be able to crowd out the other events.
-            if event == WebhookEvent::Commented && health.waiting >= TargetHealth::MAX_WAITING / 2 {
+            if delivery.event == WebhookEvent::Commented && health.waiting >= TargetHealth::MAX_WAITING / 2 {
                 health.dead += 1;
             } else if health.try_enqueue() {
                 self.changes.push(Change::PutDelivery(Box::new(delivery)));
@@ -299,6 +320,10 @@ impl Journal {
         changes.extend(health.map(Change::PutTargetHealth));
         StateUpdate { outcome, changes }
     }
+}
+
+fn webhook_targets(lineage: &Lineage) -> impl Iterator<Item = (&NamespacePath, &[WebhookTarget])> {
+    inheritance_chain(iter_lineage(lineage)).map(|namespace| (&namespace.path, namespace.settings.webhooks.as_slice()))
 }
 
 /// Spells the name of a principal or a stage for a sentence that a person's text may follow.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_core::access::Role;
-use confman_core::audit::AuditAction;
+use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
 use confman_core::namespace::{NamespaceSettings, Workflow};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
@@ -12,6 +12,8 @@ use confman_core::state::{Change, StateView as _};
 use confman_core::webhook::{Delivery, DeliveryResult, FailureCause, TargetHealth, TargetState, WebhookEvent};
 use confman_testing::builders::{UNREVIEWED, governance, key, path, settings, webhook_target, workflow};
 use confman_testing::world::World;
+
+use crate::scenario::run_at;
 
 const DELIVERED: DeliveryResult = DeliveryResult::Delivered { status: 200 };
 const DOWN: DeliveryResult = DeliveryResult::Failed {
@@ -175,4 +177,37 @@ fn rotation_of_missing_key_changes_nothing() {
         version: 1,
     });
     assert!(matches!(world.apply(nowhere), Err(Rejection::NamespaceNotFound { .. })));
+}
+
+/// Runs `steps` in `/p`, which has a rollout and a target for all events, and lists the outcomes that are queued.
+fn queued_outcomes(version: u16, steps: &str) -> Vec<AuditKind> {
+    let text = format!(
+        "operator initialises c1 admins=root,ruth unreviewed version={version}
+        root makes /p editor=ada publisher=bob rollout hooks=ops
+        {steps}; ledger /p => []"
+    );
+    let world = run_at(version, "outcomes", &text).expect("the scenario passes");
+    let queued: BTreeSet<_> = world.state.deliveries().map(|delivery| &delivery.event_id).collect();
+    let events = world.state.audit().iter().filter(|event| queued.contains(&event.id));
+    let outcomes = events
+        .map(AuditEvent::detail)
+        .filter(|detail| detail.revision.is_some());
+    outcomes.map(|detail| detail.kind).collect()
+}
+
+#[test]
+fn each_attempt_of_a_rollout_queues_its_outcome_from_version_eight() {
+    let failure = "operator starts /p; operator halts /p; operator retries /p";
+    let success = "operator starts /p; operator advances /p; operator advances /p";
+    let request = "ada asks /p/rate value=1 called=r1; bob approves r1 http";
+    for publish in ["bob writes /p/rate value=1", request] {
+        let steps = format!("{publish}; {failure}; {failure}; {success}");
+        let expected = [
+            AuditKind::RolloutFailed,
+            AuditKind::RolloutFailed,
+            AuditKind::RolloutSucceeded,
+        ];
+        assert_eq!(queued_outcomes(8, &steps), expected, "{publish}");
+        assert_eq!(queued_outcomes(7, &steps), [], "{publish}");
+    }
 }

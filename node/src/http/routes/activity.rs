@@ -8,7 +8,7 @@ use axum::body::Body;
 use confman_api::activity::ActivityView;
 use confman_api::limits;
 use confman_api::problem::Problem;
-use confman_core::audit::AuditAction;
+use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::ids::{ConfigKey, Timestamp};
 use confman_store::AuditPosition;
 use http::Response;
@@ -58,6 +58,11 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
     .await
 }
 
+/// Whether `event` is the outcome of a direct write that follows a rollout's move, which says who made it and why.
+fn repeats_rollout_move(event: &AuditEvent) -> bool {
+    event.seq > 0 && event.action == AuditAction::NamespaceUpdated && event.detail().target.is_some()
+}
+
 fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>) -> ScanResult<ActivityView> {
     let mut events = MergedEvents::new(scan, before)?;
     let mut history = PageHistory::new(scan.view);
@@ -73,6 +78,7 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
             break;
         }
         let is_listed = is_visible
+            && !repeats_rollout_move(&event)
             && skipped != Some(event.position.index)
             && (filter.key.is_none() || filter.key == event.resource.key)
             && (PUBLISHING_ACTIONS.contains(&event.action) || SETTINGS_ACTIONS.contains(&event.action));

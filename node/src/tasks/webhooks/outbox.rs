@@ -6,16 +6,17 @@ use std::ops::Bound;
 
 use confman_api::reading::Consistency;
 use confman_core::audit::AuditEvent;
+use confman_core::deploy::DeployRecord;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Period, Timestamp};
 use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookTarget};
-use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, StateReader};
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
 use confman_validate::changes;
 use tokio::sync::watch;
 
-use super::payload::EventDetails;
+use super::payload::{EventDetails, RolloutEnd};
 use super::scheduler::{TargetId, target_id};
 pub use crate::compat::tasks_webhooks_outbox::*;
 use crate::raft::propose::{ProposeError, Proposer};
@@ -143,9 +144,20 @@ impl Outbox {
 
     /// Blocking, since it may compile schemas.
     pub fn load_event_details(&self, delivery: &Delivery) -> Result<EventDetails, OutboxError> {
+        self.load_content(delivery).map(|(details, _)| details)
+    }
+
+    /// Like [`Self::load_event_details`], and also tells whether the event is the outcome of a rollout.
+    pub(super) fn load_content(&self, delivery: &Delivery) -> Result<(EventDetails, Option<RolloutEnd>), OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
         let audit_event = self.read_audit_event(&delivery.event_id)?;
         let mut details = EventDetails::from_event(delivery.event, &audit_event, &cluster.cluster_id);
+        if let Some(ending) = RolloutEnd::from_event(&audit_event) {
+            // It has no values, since the rollout may belong to a descendant whose admins cannot read the request.
+            self.state
+                .read(|view| describe_outcome(view, &audit_event, ending, &mut details))?;
+            return Ok((details, Some(ending)));
+        }
         let target = self.find_target(delivery);
         let has_values = target.is_some_and(|target| target.values.unwrap_or_else(|| cluster.has_version_3_defaults()));
         self.state.read(|view| {
@@ -163,7 +175,7 @@ impl Outbox {
             }
             Ok(())
         })?;
-        Ok(details)
+        Ok((details, None))
     }
 
     fn read_audit_event(&self, event_id: &str) -> Result<AuditEvent, OutboxError> {
@@ -198,6 +210,37 @@ impl Outbox {
         self.proposer.propose_as_leader(command).await?;
         Ok(())
     }
+}
+
+/// Completes `details` for a rollout's outcome, whose `event` names neither who ended it nor a direct write's keys.
+fn describe_outcome(
+    view: &SnapshotView<'_>,
+    event: &AuditEvent,
+    ending: RolloutEnd,
+    details: &mut EventDetails,
+) -> Result<(), ReadError> {
+    details.cause = event.detail().note;
+    // The request stays `Published` whatever the outcome is.
+    details.state = None;
+    if let Some(rollout_move) = view.audit_event(event.position.index, 0)? {
+        details.actor = rollout_move.actor.principal.to_string();
+    }
+    if event.workflow.is_some() {
+        return Ok(());
+    }
+    // Any direct write has the same audit events as a deploy: one for each key.
+    let write = DeployRecord {
+        namespace: &event.resource.namespace,
+        index: ending.revision,
+    };
+    let bases = write.to_change(view)?.versions;
+    if bases.len() > 1 {
+        details.keys = u32::try_from(bases.len()).ok();
+    } else if let Some((key, base)) = bases.first_key_value() {
+        details.key = Some(key.to_string());
+        details.version = Some(base + 1);
+    }
+    Ok(())
 }
 
 /// Summarises the first changes of the event's publish request.

@@ -28,6 +28,37 @@ struct Link {
     url: String,
 }
 
+/// The outcomes of a rollout, each with its headline.
+const OUTCOMES: [(AuditKind, &str); 6] = [
+    (AuditKind::RolloutSucceeded, "A change was delivered"),
+    (AuditKind::RolloutUntested, "A change was delivered without a test"),
+    (AuditKind::RolloutFailed, "The rollout of a change has failed"),
+    (AuditKind::RolloutAborted, "The rollout of a change was aborted"),
+    (
+        AuditKind::RolloutReplaced,
+        "A change was replaced before it was delivered",
+    ),
+    (AuditKind::RolloutSkipped, "A change reaches no workload"),
+];
+
+/// How the rollout of a change has ended. It is kept apart from [`EventDetails`], whose fields are public.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RolloutEnd {
+    kind: AuditKind,
+    title: &'static str,
+    /// The log index at which the change was published.
+    pub(super) revision: u64,
+}
+
+impl RolloutEnd {
+    pub(super) fn from_event(event: &AuditEvent) -> Option<Self> {
+        let detail = event.detail();
+        let (kind, title) = OUTCOMES.into_iter().find(|(kind, _)| *kind == detail.kind)?;
+        let revision = detail.revision?;
+        Some(Self { kind, title, revision })
+    }
+}
+
 /// The details of one event, from which each payload format is rendered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventDetails {
@@ -51,7 +82,7 @@ pub struct EventDetails {
     pub actor: String,
     /// The request's digest, which reviewers approve, or the value's digest if there was no request.
     pub digest: Option<String>,
-    /// The reason, if Confman itself undid or rejected the request, or what a waiting rollout has passed.
+    /// The reason, if Confman itself undid or rejected the request, or why a rollout waits or has ended.
     pub cause: Option<String>,
     /// The requester's reason, for chat messages. It may quote a value, so only targets that receive values get it.
     pub reason: Option<String>,
@@ -116,11 +147,12 @@ impl EventDetails {
     }
 
     /// Renders the JSON body. Slack and Teams messages link to the request in the console at origin `console`.
-    pub(crate) fn body_with_link(&self, format: WebhookFormat, console: Option<&str>) -> Vec<u8> {
+    pub(crate) fn render(&self, ending: Option<RolloutEnd>, format: WebhookFormat, console: Option<&str>) -> Vec<u8> {
+        let title = ending.map_or_else(|| self.title(), |ending| ending.title);
         let body = match format {
-            WebhookFormat::Generic => generic::render_body(self),
-            WebhookFormat::Slack => slack::render_body(self, &self.links(console)),
-            WebhookFormat::Teams => teams::render_body(self, &self.links(console)),
+            WebhookFormat::Generic => generic::render_body(self, ending),
+            WebhookFormat::Slack => slack::render_body(self, title, &self.links(console)),
+            WebhookFormat::Teams => teams::render_body(self, title, &self.links(console)),
         };
         body.to_string().into_bytes()
     }
@@ -317,7 +349,7 @@ mod tests {
     }
 
     fn body(actor: &str, format: WebhookFormat) -> Value {
-        serde_json::from_slice(&facts(actor).body_with_link(format, None)).expect("a body is JSON")
+        serde_json::from_slice(&facts(actor).render(None, format, None)).expect("a body is JSON")
     }
 
     #[test]
@@ -353,7 +385,7 @@ mod tests {
     fn chat_messages_link_to_request() {
         let console = parse_console_origin("https://confman.example/ui/").expect("an origin");
         let linked = |format| -> Value {
-            serde_json::from_slice(&facts("user:ada").body_with_link(format, Some(&console))).expect("JSON")
+            serde_json::from_slice(&facts("user:ada").render(None, format, Some(&console))).expect("JSON")
         };
         assert_eq!(
             linked(WebhookFormat::Slack)["blocks"][2]["text"]["text"],
@@ -380,7 +412,7 @@ mod tests {
     }
 
     fn text(details: &EventDetails, format: WebhookFormat) -> String {
-        String::from_utf8(details.body_with_link(format, None)).expect("UTF-8")
+        String::from_utf8(details.render(None, format, None)).expect("UTF-8")
     }
 
     #[test]
@@ -466,7 +498,7 @@ mod tests {
             ..facts("user:ada")
         };
         for format in [WebhookFormat::Generic, WebhookFormat::Slack, WebhookFormat::Teams] {
-            let text = String::from_utf8(sparse.body_with_link(format, None)).expect("UTF-8");
+            let text = String::from_utf8(sparse.render(None, format, None)).expect("UTF-8");
             assert!(!text.contains("null") && !text.contains("Version"), "{text}");
         }
     }
@@ -539,7 +571,7 @@ mod tests {
     fn long_actor_name_is_truncated() {
         let actor = "é".repeat(100_000);
         for format in [WebhookFormat::Slack, WebhookFormat::Teams] {
-            assert!(facts(&actor).body_with_link(format, None).len() < 20_000);
+            assert!(facts(&actor).render(None, format, None).len() < 20_000);
         }
     }
 }

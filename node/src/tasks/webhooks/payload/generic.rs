@@ -2,9 +2,9 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{EventDetails, approvers};
+use super::{EventDetails, RolloutEnd, approvers};
 
-pub(super) fn render_body(details: &EventDetails) -> Value {
+pub(super) fn render_body(details: &EventDetails, ending: Option<RolloutEnd>) -> Value {
     let EventDetails {
         event,
         event_id,
@@ -40,6 +40,7 @@ pub(super) fn render_body(details: &EventDetails) -> Value {
         ("key", key.as_ref().map(|key| json!(key))),
         ("keys", keys.map(|keys| json!(keys))),
         ("version", version.map(|version| json!(version))),
+        ("revision", ending.map(|ending| json!(ending.revision))),
         ("requestId", request_id.as_ref().map(|id| json!(id))),
         ("state", state.as_ref().map(|state| json!(state))),
         ("unreviewed", is_unreviewed.then_some(Value::Bool(true))),
@@ -52,8 +53,12 @@ pub(super) fn render_body(details: &EventDetails) -> Value {
     let data = data
         .into_iter()
         .filter_map(|(name, value)| Some((name.to_owned(), value?)));
+    let payload_type = match ending {
+        Some(ending) => format!("confman.{}", ending.kind),
+        None => event.payload_type().to_owned(),
+    };
     json!({
-        "type": event.payload_type(),
+        "type": payload_type,
         "timestamp": time,
         "data": data.collect::<Map<_, _>>(),
     })

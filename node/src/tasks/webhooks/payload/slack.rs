@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{CHANGE_LABEL, EventDetails, Link, PULL_REQUEST_LABEL, REASON_LABEL};
 
-pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
+pub(super) fn render_body(details: &EventDetails, title: &str, links: &[Link]) -> Value {
     let labelled = details.labelled_fields();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
     let mut fields = Vec::new();
@@ -29,7 +29,7 @@ pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
         .filter(|(name, _)| matches!(*name, "Namespace" | "Key" | "By"));
     let summary: Vec<_> = summary.map(|(_, text)| escape(text)).collect();
     let mut blocks = vec![
-        json!({"type": "header", "text": plain(details.title().to_owned())}),
+        json!({"type": "header", "text": plain(title.to_owned())}),
         json!({"type": "section", "fields": fields}),
     ];
     for text in [reason, changes.join("\n"), pulls.join("\n")] {
@@ -42,7 +42,7 @@ pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
         blocks.push(json!({"type": "section", "text": {"type": "mrkdwn", "text": format!("<{url}|{text}>")}}));
     }
     json!({
-        "text": format!("{}: {}", details.title(), summary.join(" ")),
+        "text": format!("{title}: {}", summary.join(" ")),
         "mrkdwn": false,
         "unfurl_links": false,
         "unfurl_media": false,

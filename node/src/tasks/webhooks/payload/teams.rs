@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 
 use super::{EventDetails, Link};
 
-pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
-    let title = json!({
+pub(super) fn render_body(details: &EventDetails, title: &str, links: &[Link]) -> Value {
+    let heading = json!({
         "type": "TextBlock",
-        "text": details.title(),
+        "text": title,
         "size": "Medium",
         "weight": "Bolder",
         "wrap": true,
@@ -25,7 +25,7 @@ pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
             ],
         })
     });
-    let card: Vec<_> = std::iter::once(title).chain(rows).collect();
+    let card: Vec<_> = std::iter::once(heading).chain(rows).collect();
     let mut content = json!({
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
         "type": "AdaptiveCard",

@@ -70,6 +70,18 @@ pub(super) async fn publish(node: &Node, value: &str) {
     api(node).put("/config/teams/motto", value).await.assert_status(200);
 }
 
+async fn move_rollout(node: &Node, step: RolloutStep) {
+    let namespace = node.app().reader.state().namespace(&teams()).expect("it exists");
+    let command = Command::MoveRollout(MoveRollout {
+        namespace: teams(),
+        revision: namespace.rollout_or_watch().expect("a rollout").revision,
+        step,
+        batch: None,
+    });
+    let result = node.app().proposer.propose_as_leader(command).await.expect("a leader");
+    result.verdict.expect("it moves");
+}
+
 async fn wait_first_request(receiver: &Receiver) -> ReceivedRequest {
     let request = eventually("a webhook", async || {
         receiver.requests().into_iter().next().ok_or("nothing yet")
@@ -273,15 +285,7 @@ async fn manual_stage_sends_one_message_for_each_wait() {
         (report(false, None), 1),
         (report(true, None), 2),
     ] {
-        let namespace = node.app().reader.state().namespace(&teams()).expect("it exists");
-        let command = Command::MoveRollout(MoveRollout {
-            namespace: teams(),
-            revision: namespace.rollout_or_watch().expect("a rollout").revision,
-            step,
-            batch: None,
-        });
-        let result = node.app().proposer.propose_as_leader(command).await.expect("a leader");
-        result.verdict.expect("it moves");
+        move_rollout(&node, step).await;
         let queued = health(&node, "hook").map_or(0, |health| health.waiting + health.delivered);
         assert_eq!(queued, expected);
     }
@@ -289,4 +293,76 @@ async fn manual_stage_sends_one_message_for_each_wait() {
     assert_eq!(body["type"], "confman.rollout.waiting");
     let cause = body["data"]["cause"].as_str().expect("a cause");
     assert!(cause.starts_with("stage second has soaked"), "{cause}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_targets_for_all_events_hear_of_abort_failure_and_delivery() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let node = start(dir.path()).await;
+    let mut receivers = Vec::new();
+    let mut targets = Vec::new();
+    for (name, field, value) in [
+        ("generic", "format", json!("generic")),
+        ("slack", "format", json!("slack")),
+        ("teams", "format", json!("teams")),
+        ("listed", "events", json!(["published", "rolledBack"])),
+    ] {
+        let receiver = Receiver::plain(Behaviour::status(200, "")).await;
+        let mut target = target(name, &receiver);
+        target[field] = value;
+        targets.push(target);
+        receivers.push(receiver);
+    }
+    let stages = json!([{"name": "canary", "readers": ["key:a"]}]);
+    let labels = json!({"confman.io/safeguards": json!({"rollout": {"stages": stages}}).to_string()});
+    let settings = json!({"governance": {"inherit": true}, "webhooks": targets, "labels": labels});
+    put_settings(&node, settings).await;
+    publish(&node, "a").await;
+    move_rollout(&node, RolloutStep::Start).await;
+    let abort = json!({"action": "abort", "comment": "private words"});
+    api(&node).post("/rollouts/teams", abort).await.assert_status(200);
+    let cause = "pod web-0 crashes".to_owned();
+    for step in [
+        RolloutStep::Retry,
+        RolloutStep::Start,
+        RolloutStep::Fail { cause },
+        RolloutStep::Retry,
+        RolloutStep::Start,
+        RolloutStep::Advance,
+        RolloutStep::Advance,
+    ] {
+        move_rollout(&node, step).await;
+    }
+    assert_eq!(wait_finished(&node, "generic").await.delivered, 4);
+    assert_eq!(wait_finished(&node, "listed").await.delivered, 1, "only the publish");
+
+    let bodies = |receiver: &Receiver| -> Vec<Value> {
+        let parse = |request: ReceivedRequest| serde_json::from_slice(&request.body).expect("JSON");
+        receiver.requests().into_iter().map(parse).collect()
+    };
+    let messages = bodies(&receivers[0]);
+    let data_of = |kind: &str| messages.iter().find(|body| body["type"] == kind).expect(kind)["data"].clone();
+    let published = data_of("confman.config.published");
+    for (kind, cause) in [
+        ("confman.rollout.aborted", "by key:dev"),
+        ("confman.rollout.failed", "pod web-0 crashes"),
+        ("confman.rollout.succeeded", "every reader has it"),
+    ] {
+        let data = data_of(kind);
+        assert_eq!(data["cause"], cause);
+        assert_eq!(data["key"], "motto");
+        assert_eq!(data["version"], 1);
+        assert_eq!(published["eventId"], format!("evt_{}_0", data["revision"]));
+    }
+    assert_eq!(data_of("confman.rollout.aborted")["actor"], "key:dev");
+    for chat in &receivers[1..3] {
+        let text = Value::Array(bodies(chat)).to_string();
+        for title in ["was aborted", "has failed", "was delivered"] {
+            assert!(text.contains(title), "{text}");
+        }
+        assert!(!text.contains("private words"), "{text}");
+    }
+    let activity = api(&node).get("/activity/teams").await.json().to_string();
+    assert!(activity.contains("private words"), "the abort stays listed: {activity}");
+    node.stop().await;
 }

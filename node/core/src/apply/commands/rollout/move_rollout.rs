@@ -128,7 +128,9 @@ fn end_bake<V: StateView>(
     let trials = DeployRecord::trials(moving.context.view, running).map_err(ApplyError::Storage)?;
     let trials: BTreeSet<_> = trials.into_iter().map(|trial| trial.index).collect();
     if !trials.is_empty() {
-        let description = moving.fail(&trials, "it has only tested a deploy together with a temporary value")?;
+        let cause = "it has only tested a deploy together with a temporary value";
+        moving.end_all(&trials, RolloutResult::Failed, cause);
+        let description = moving.fail(&trials, cause)?;
         moving.rollout.step_back(moving.context.position.index);
         return Ok(description);
     }

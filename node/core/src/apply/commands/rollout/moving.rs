@@ -271,7 +271,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         Ok(())
     }
 
-    /// Notes the outcome of the changes at `indexes` for the audit log.
+    /// Notes the outcome of the changes at `indexes` for the audit log and the webhooks.
     pub(super) fn end_all(&mut self, indexes: &BTreeSet<u64>, result: RolloutResult, detail: &str) {
         for change in &self.entries_at(indexes) {
             self.end(change, result, detail);
@@ -426,9 +426,12 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             if ended.result == RolloutResult::Untested && self.context.has(Feature::LateUndo) {
                 journal.put_all(untested_row(path, ended.index));
             }
-            // The event of the move already names a direct write.
-            if let Some(request) = outcome::find_request(self.context, path, ended)? {
-                journal.record_event(outcome::to_event(&Principal::nodes(), path, Some(&request), ended));
+            let request = outcome::find_request(self.context, path, ended)?;
+            let deliveries = journal.outcome_deliveries(self.context, &self.lineage);
+            // The event of the move already names a direct write, so that gets its own event only for a message.
+            if request.is_some() || !deliveries.is_empty() {
+                journal.record_event(outcome::to_event(&Principal::nodes(), path, request.as_ref(), ended));
+                journal.enqueue(self.context, deliveries)?;
             }
         }
         if self.context.has(Feature::LastingFailures) {

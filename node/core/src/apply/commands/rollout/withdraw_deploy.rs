@@ -12,7 +12,7 @@ use crate::audit::AuditAction;
 use crate::deploy::{DeployProgress, DeployRecord};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::proposal::WithdrawDeploy;
+use crate::proposal::{RolloutResult, WithdrawDeploy};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 
@@ -57,7 +57,9 @@ fn fail<V: StateView>(
         return Ok(StateUpdate::unchanged(Outcome::DeployRecorded));
     };
     let mut moving = MovingRollout::load(context, &owner)?;
-    let description = moving.fail_some(&BTreeSet::from([entry.index]), &command.cause, command.batch.as_ref())?;
+    let changes = BTreeSet::from([entry.index]);
+    moving.end_all(&changes, RolloutResult::Failed, &command.cause);
+    let description = moving.fail_some(&changes, &command.cause, command.batch.as_ref())?;
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::operator(), &owner);
     moving.finish(Some((event, description)))
 }
