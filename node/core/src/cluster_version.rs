@@ -102,6 +102,9 @@ pub enum Feature {
     LateParents,
     /// The stages of a rollout can test a deploy on top of a temporary value.
     DeployTrials,
+    /// Any difference between two versions is an edit, the order of all siblings counts, and unnamed items are recognised
+    /// by their content.
+    ChangedLines,
     /// A webhook for all events is told how the rollout of each change has ended.
     OutcomeWebhooks,
 }
@@ -145,7 +148,11 @@ impl Feature {
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
             Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts | Self::UnreviewedRequests => 7,
-            Self::InstantRollbackRequests | Self::LateParents | Self::DeployTrials | Self::OutcomeWebhooks => 8,
+            Self::InstantRollbackRequests
+            | Self::LateParents
+            | Self::DeployTrials
+            | Self::ChangedLines
+            | Self::OutcomeWebhooks => 8,
         }
     }
 

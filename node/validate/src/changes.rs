@@ -10,7 +10,6 @@ use confman_core::effect::{Effect, KeyEffect, Origin};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::json::pointer_token;
-use confman_core::places::Outline;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{History, Layer, Stack, Unsettled};
@@ -196,8 +195,7 @@ fn locate<V: Snapshot>(
     let (edits, remains) = baseline.compare_with_layer(change.key, stack, layer, Some(value))?;
     let mut lines = BTreeSet::new();
     if !unsettled.is_passing() && value.value_type() == ValueType::String {
-        let outline = Outline::of(change.key, Some(value));
-        lines.extend(remains.kept.iter().flat_map(|place| outline.lines_of(place)));
+        lines = edits.lines_in(value, &remains.kept);
     }
     Ok((
         at_places(edits.places()),

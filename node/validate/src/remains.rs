@@ -1,5 +1,7 @@
 //! Describes what a new value has left of an earlier change, for warnings and for the notes beside a diff.
 
+use std::collections::BTreeMap;
+
 use confman_core::places::{Edits, Fate, Place};
 use confman_core::value::{ConfigValue, ValueType};
 
@@ -19,8 +21,9 @@ impl Remains {
     pub(crate) fn find(edits: &Edits, value: Option<&ConfigValue>, good: Option<&ConfigValue>) -> Self {
         let mut remains = Self::default();
         let is_structured = value.is_some_and(has_places);
-        for ((place, fate), (_, delivered)) in edits.fates_in(value).into_iter().zip(edits.fates_in(good)) {
-            if good.is_some() && fate <= delivered {
+        let delivered: BTreeMap<_, _> = edits.fates_in(good).into_iter().collect();
+        for (place, fate) in edits.fates_in(value) {
+            if good.is_some() && Some(&fate) <= delivered.get(&place) {
                 continue;
             }
             remains.is_kept |= fate == Fate::Kept;

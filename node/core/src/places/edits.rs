@@ -1,17 +1,19 @@
 //! Finds the places that a change has edited.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::fate::{self, Fate};
+use super::fate::{self, Fate, tally};
+use super::layout::{self, Line};
 use super::moves::Moves;
 use super::outline::{Content, Form, Outline};
 use super::place::Place;
+use super::rules::Rules;
 use crate::ids::ConfigKey;
 use crate::value::ConfigValue;
 
-/// The places whose content differs between two values of a key. Removals, swaps and moves to another block count.
-/// Indentation and blank lines do not, and comments only in a change that has nothing else.
+/// The places whose content differs between two values of a key. Removals, swaps, moves to another block and a new
+/// order count. If only lines differ that no place explains, such as a comment or a brace, those lines are the edit.
 #[derive(Clone)]
 pub struct Edits {
     key: ConfigKey,
@@ -25,6 +27,8 @@ pub struct Edits {
 enum Scope {
     WholeValue,
     Settings,
+    Layout,
+    /// All that counts of the layout under [`Rules::Legacy`].
     Comments,
 }
 
@@ -36,6 +40,7 @@ impl Edits {
     }
 
     pub(crate) fn between_outlines(key: &ConfigKey, before: Arc<Outline>, after: Arc<Outline>) -> Self {
+        let after = after.matched_to(&[&before]).map_or(after, Arc::new);
         let is_whole = before.form == Form::Opaque || matches!(after.form, Form::Opaque | Form::Absent);
         let mut places = if is_whole {
             Vec::new()
@@ -44,12 +49,15 @@ impl Edits {
         };
         let scope = if !places.is_empty() || before.digest == after.digest {
             Scope::Settings
-        } else if before.form == Form::Structured && after.form == Form::Structured {
-            places.extend((before.comments != after.comments).then(Place::default));
-            Scope::Comments
-        } else {
+        } else if before.form != Form::Structured || after.form != Form::Structured {
             places.push(Place::default());
             Scope::WholeValue
+        } else if before.rules == Rules::Legacy {
+            places.extend((before.comments() != after.comments()).then(Place::default));
+            Scope::Comments
+        } else {
+            places.push(Place::layout());
+            Scope::Layout
         };
         Self {
             key: key.clone(),
@@ -70,9 +78,22 @@ impl Edits {
     }
 
     /// Tells what `later` has made of each edit. What cannot be compared, because it is encrypted or erased, is kept.
+    ///
+    /// If `later` has dropped every setting of the change but keeps other lines of it, those are listed as edited: they
+    /// deserve a warning, but a fix must not wait for a comment that it leaves.
     pub fn fates_in(&self, later: Option<&ConfigValue>) -> Vec<(Place, Fate)> {
-        let fates = self.fates_in_outline(&Outline::of(&self.key, later));
-        self.places.iter().cloned().zip(fates).collect()
+        let later = self.read(later);
+        let mut fates: Vec<_> = self.places.iter().cloned().zip(self.fates_in_matched(&later)).collect();
+        if fates.iter().all(|(_, fate)| *fate == Fate::Dropped) && self.keeps_other_lines(&later) {
+            fates.push((Place::layout(), Fate::Edited));
+        }
+        fates
+    }
+
+    /// Lists the lines that `later` has at some `places` of this change, counting from 1.
+    pub fn lines_in(&self, later: &ConfigValue, places: &[Place]) -> BTreeSet<usize> {
+        let later = self.read(Some(later));
+        places.iter().flat_map(|place| later.lines_of(place)).collect()
     }
 
     /// The highest of [`Self::fates_in`]; `Dropped` if there are no edits.
@@ -84,6 +105,8 @@ impl Edits {
     /// Returns whether the places mean the same in `target`. An item or block without a name is the same one only if its
     /// other settings are as they were before the change.
     pub fn has_same_blocks_in(&self, target: &Outline) -> bool {
+        let matched = target.matched_to(&[&self.before, &self.after]);
+        let target = matched.as_ref().unwrap_or(target);
         let sides = [&*self.before, target];
         let blocks_of = |place: &Place| sides.map(|side| side.unnamed_block_of(place).map(Place::id));
         let blocks: BTreeSet<_> = self.places().flat_map(blocks_of).flatten().collect();
@@ -96,9 +119,15 @@ impl Edits {
             .any(|block| blocks.contains(&block))
     }
 
+    pub(crate) fn rules(&self) -> Rules {
+        self.before.rules
+    }
+
     /// Leaves out the places that the change left as `other` has them.
     pub(crate) fn beyond(mut self, other: &Outline) -> Self {
         if self.scope == Scope::Settings && other.form != Form::Opaque {
+            let matched = other.matched_to(&[&self.after, &self.before]);
+            let other = matched.as_ref().unwrap_or(other);
             self.places.retain(|place| {
                 is_edited(other.at(place), self.after.at(place))
                     || !other.has_block_of(place) && self.after.has_block_of(place)
@@ -113,6 +142,16 @@ impl Edits {
     }
 
     pub(crate) fn fates_in_outline(&self, later: &Outline) -> Vec<Fate> {
+        let matched = later.matched_to(&[&self.after, &self.before]);
+        self.fates_in_matched(matched.as_ref().unwrap_or(later))
+    }
+
+    fn read(&self, later: Option<&ConfigValue>) -> Outline {
+        let later = Outline::under(self.rules(), &self.key, later);
+        later.matched_to(&[&self.after, &self.before]).unwrap_or(later)
+    }
+
+    fn fates_in_matched(&self, later: &Outline) -> Vec<Fate> {
         let (before, after) = (&*self.before, &*self.after);
         let of_all = match self.scope {
             _ if later.digest == after.digest => Fate::Kept,
@@ -122,8 +161,12 @@ impl Edits {
             Scope::WholeValue => Fate::Edited,
             // Another type or other padding makes another scalar.
             Scope::Settings if after.form == Form::Scalar && later.form == Form::Scalar => Fate::Edited,
-            Scope::Comments => fate::of_values(&before.comments, &after.comments, &later.comments),
-            Scope::Settings => return self.fates_of_settings(later),
+            Scope::Comments => fate::of_values(before.comments(), after.comments(), later.comments()),
+            Scope::Layout => {
+                let fate = layout::fate([before, after, later].map(Outline::lines));
+                return self.allow_for_correction(vec![fate], later);
+            }
+            Scope::Settings => return self.allow_for_correction(self.fates_of_settings(later), later),
         };
         vec![of_all; self.places.len()]
     }
@@ -140,7 +183,79 @@ impl Edits {
             }
             fates.push(fate::of_order(&was.order, &became.order, &is.order).map_or(found, |order| order.max(found)));
         }
+        if later.rules == Rules::Current {
+            self.join_fates_of_new_items(&mut fates);
+        }
         fates
+    }
+
+    /// An unnamed item or block that the change added is one value, as in a list of words. Editing any of it may be the fix.
+    fn join_fates_of_new_items(&self, fates: &mut [Fate]) {
+        let items: Vec<_> = self.places.iter().map(|place| self.new_item_around(place)).collect();
+        let mut lowest = BTreeMap::new();
+        for (item, fate) in items.iter().zip(fates.iter()) {
+            let known = lowest.entry(item).or_insert(*fate);
+            *known = (*fate).min(*known);
+        }
+        for (item, fate) in items.iter().zip(fates) {
+            if item.is_some() && lowest[item] != Fate::Kept {
+                *fate = Fate::Edited.min(*fate);
+            }
+        }
+    }
+
+    fn new_item_around<'p>(&self, place: &'p Place) -> Option<&'p Place> {
+        let new_blocks = std::iter::successors(Some(place), |it| it.parent()).take_while(|it| !self.before.has(it));
+        new_blocks.filter(|it| self.after.at(it).is_numbered).last()
+    }
+
+    /// A version that corrects only the layout of the change's own lines, such as a missing brace, may be the fix.
+    fn allow_for_correction(&self, fates: Vec<Fate>, later: &Outline) -> Vec<Fate> {
+        if self.rules() == Rules::Legacy || !fates.contains(&Fate::Kept) {
+            return fates;
+        }
+        let lines = [&*self.before, &*self.after, later].map(Outline::lines);
+        let has_same_settings =
+            later.comments() == self.after.comments() && edited_places(&self.after, later).is_empty();
+        if has_same_settings && layout::corrects(lines) {
+            return vec![Fate::Edited; fates.len()];
+        }
+        // A stray indentation can make the outline take the line above for a heading.
+        if layout::restores_whitespace(lines) {
+            return vec![Fate::Dropped; fates.len()];
+        }
+        fates
+    }
+
+    /// Compares the three versions without the lines that the edited places explain.
+    fn keeps_other_lines(&self, later: &Outline) -> bool {
+        let sides = [&*self.before, &*self.after, later];
+        if self.scope != Scope::Settings
+            || self.rules() == Rules::Legacy
+            || sides.iter().any(|side| side.form != Form::Structured)
+        {
+            return false;
+        }
+        let mut other_lines: [Vec<Option<Line>>; 3] =
+            sides.map(|side| side.lines().iter().copied().map(Some).collect());
+        for place in &self.places {
+            let numbers = sides.map(|side| &side.at(place).lines);
+            let text_of = |side: usize, number: usize| sides[side].lines()[number - 1].trimmed;
+            // A list has other entries than the edited ones.
+            let entries = tally([0, 1].map(|side| numbers[side].iter().map(move |number| text_of(side, *number))));
+            for (side, lines) in other_lines.iter_mut().enumerate() {
+                for &number in numbers[side] {
+                    if entries
+                        .get(&text_of(side, number))
+                        .is_none_or(|[was, became]| was != became)
+                    {
+                        lines[number - 1] = None;
+                    }
+                }
+            }
+        }
+        let other_lines = other_lines.map(|lines| lines.into_iter().flatten().collect::<Vec<_>>());
+        layout::keeps(other_lines.each_ref().map(Vec::as_slice))
     }
 }
 

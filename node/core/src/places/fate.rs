@@ -16,11 +16,11 @@ pub enum Fate {
 }
 
 /// Counts how often each of `sides` has each value.
-pub(super) fn tally<const N: usize>(sides: [&[String]; N]) -> BTreeMap<&str, [usize; N]> {
+pub(super) fn tally<T: Ord, const N: usize>(sides: [impl IntoIterator<Item = T>; N]) -> BTreeMap<T, [usize; N]> {
     let mut counts = BTreeMap::new();
     for (side, values) in sides.into_iter().enumerate() {
         for value in values {
-            counts.entry(value.as_str()).or_insert([0; N])[side] += 1;
+            counts.entry(value).or_insert([0; N])[side] += 1;
         }
     }
     counts

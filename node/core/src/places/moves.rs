@@ -1,4 +1,4 @@
-//! Follows an edit whose block a later value has renamed or shifted.
+//! Follows an edit whose block a later value has renamed. Under the legacy rules, it also guesses at shifted blocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -113,6 +113,6 @@ impl<'o> Moves<'o> {
     }
 
     fn tally_at(&self, place: &Place) -> BTreeMap<&'o str, [usize; 3]> {
-        tally(self.sides.map(|side| side.at(place).values.as_slice()))
+        tally(self.sides.map(|side| side.at(place).values.iter().map(String::as_str)))
     }
 }

@@ -1,36 +1,17 @@
 //! Gives every setting of a value its place.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
 
+use super::layout::{self, Line};
+use super::naming::{Group, Groups, Location, find_names, locate};
 use super::place::{PathId, Place};
-use super::syntax::{Label, Node, ROOT, Tree};
+use super::rules::{Rules, is_legacy_ordered_directive};
+use super::siblings::{self, Candidate, Fingerprint};
+use super::syntax::{Label, Node, Tree};
 use crate::digest::Digest;
 use crate::ids::ConfigKey;
 use crate::value::{ConfigValue, ValueType};
-
-/// The members that can name a list item, best first.
-const ITEM_NAMES: [&str; 7] = ["name", "id", "key", "job_name", "alert", "host", "path"];
-
-/// The blocks that one of their settings names.
-const BLOCK_NAMES: [(&str, &str); 4] = [
-    ("server", "server_name"),
-    ("property", "name"),
-    ("dependency", "artifactId"),
-    ("plugin", "artifactId"),
-];
-
-/// The directives that are tried in turn, so that their order within a block matters.
-const ORDERED_DIRECTIVES: [&str; 9] = [
-    "allow",
-    "deny",
-    "rewrite",
-    "return",
-    "if",
-    "http-request",
-    "http-response",
-    "tcp-request",
-    "use_backend",
-];
 
 /// What a value has at one place.
 #[derive(Default)]
@@ -40,9 +21,11 @@ pub(super) struct Content {
     /// The entries whose order matters.
     pub(super) order: Vec<PathId>,
     pub(super) is_block: bool,
-    /// True within a block that only its position tells from its siblings.
+    /// See [`Location::is_numbered`].
+    pub(super) is_numbered: bool,
+    /// True within a block that only its position tells from its siblings, under [`Rules::Legacy`].
     pub(super) is_positional: bool,
-    /// The outermost item or block around it that no name identifies, even if it is the only one.
+    /// See [`Location::unnamed_block`].
     unnamed_block: Option<Place>,
     pub(super) lines: BTreeSet<usize>,
 }
@@ -51,18 +34,11 @@ static NOTHING: Content = Content {
     values: Vec::new(),
     order: Vec::new(),
     is_block: false,
+    is_numbered: false,
     is_positional: false,
     unnamed_block: None,
     lines: BTreeSet::new(),
 };
-
-/// Where a node stands, in the terms of [`Content`].
-#[derive(Default)]
-struct Location {
-    place: Place,
-    is_positional: bool,
-    unnamed_block: Option<Place>,
-}
 
 /// How far a value can be compared.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -76,14 +52,23 @@ pub(super) enum Form {
     Opaque,
 }
 
+/// What all numberings of one value's items share.
+#[derive(Default)]
+struct Source {
+    tree: Tree,
+    lines: Vec<Line>,
+    fingerprints: OnceLock<Vec<Fingerprint>>,
+}
+
 /// The places of one value.
 #[derive(Default)]
 pub struct Outline {
+    pub(super) rules: Rules,
     pub(super) form: Form,
     pub(super) digest: Option<Digest>,
     pub(super) contents: BTreeMap<Place, Content>,
-    /// Sorted, because a comment has no place.
-    pub(super) comments: Vec<String>,
+    source: Arc<Source>,
+    groups: Groups,
     settings_by_line: BTreeMap<usize, Place>,
     headings_by_line: BTreeMap<usize, Place>,
 }
@@ -91,35 +76,67 @@ pub struct Outline {
 impl Outline {
     /// `None` stands for a key without a value. A JSON value has one line.
     pub fn of(key: &ConfigKey, value: Option<&ConfigValue>) -> Self {
-        let Some(value) = value else { return Self::default() };
+        Self::under(Rules::Current, key, value)
+    }
+
+    pub(crate) fn under(rules: Rules, key: &ConfigKey, value: Option<&ConfigValue>) -> Self {
+        let Some(value) = value else {
+            return Self {
+                rules,
+                ..Self::default()
+            };
+        };
         let text = || String::from_utf8_lossy(value.canonical_bytes());
-        let mut outline = match value.value_type() {
+        let outline = match value.value_type() {
             _ if value.is_encrypted() || value.is_erased() || value.is_expired() => Self {
                 form: Form::Opaque,
                 ..Self::default()
             },
-            ValueType::String => Self::of_text(key, &text()),
-            ValueType::Json => Self::of_tree(Tree::of(".json", &text())),
+            ValueType::String => Self::of_file_or_word(rules, key.as_str(), &text()),
+            ValueType::Json => Self::of_file(rules, ".json", &text()),
             ValueType::Binary => Self::of_scalar(value.digest().to_string()),
             ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::SecretRef => {
                 Self::of_scalar(text().into_owned())
             }
         };
-        outline.digest = Some(value.digest());
-        outline
+        Self {
+            rules,
+            digest: Some(value.digest()),
+            ..outline
+        }
     }
 
     /// The extension of `key` decides the format, or else the text does.
     pub fn of_text(key: &ConfigKey, text: &str) -> Self {
-        // The padding of base64 assigns nothing.
-        if text.trim_end_matches('=').contains(['\n', '=', '{', '[', '<', ';']) || text.contains(": ") {
-            Self::of_tree(Tree::of(key.as_str(), text))
-        } else {
-            Self::of_scalar(text.to_owned())
-        }
+        Self::of_file_or_word(Rules::Current, key.as_str(), text)
     }
 
-    /// Lists the lines of a setting, counting from 1. Those of a block are its heading and the entries whose order matters.
+    /// Numbers the items and blocks without a name of their own as the `known` outlines number the same ones. Returns
+    /// `None` if there is nothing to number.
+    pub(super) fn matched_to(&self, known: &[&Self]) -> Option<Self> {
+        let has_numbers = |outline: &Self| outline.groups.values().any(|group| siblings::need_numbers(group));
+        let needs_matching = has_numbers(self) || known.iter().copied().any(has_numbers);
+        if self.rules == Rules::Legacy || self.form != Form::Structured || !needs_matching {
+            return None;
+        }
+        let groups_by_first_node: BTreeMap<_, _> = self.groups.iter().map(|(id, group)| (group[0].node, *id)).collect();
+        let mut identities = BTreeMap::new();
+        let outline = Self::of_source(Arc::clone(&self.source), self.rules, |node, group| {
+            if let Some(own_group) = groups_by_first_node.get(&node) {
+                let own = self.candidates(*own_group);
+                let others: Vec<_> = known.iter().map(|outline| outline.candidates(group)).collect();
+                let nodes = own.iter().map(|candidate| candidate.sibling.node);
+                identities.extend(nodes.zip(siblings::identify(&own, &others)));
+            }
+            identities.get(&node).copied()
+        });
+        Some(Self {
+            digest: self.digest,
+            ..outline
+        })
+    }
+
+    /// Lists the lines of a setting, counting from 1. Those of a block are its heading and the first of each entry.
     pub fn lines_of(&self, place: &Place) -> Vec<usize> {
         self.at(place).lines.iter().copied().collect()
     }
@@ -129,6 +146,14 @@ impl Outline {
         self.settings_by_line
             .get(&line)
             .or_else(|| self.headings_by_line.get(&line))
+    }
+
+    pub(super) fn comments(&self) -> &[String] {
+        &self.source.tree.comments
+    }
+
+    pub(super) fn lines(&self) -> &[Line] {
+        &self.source.lines
     }
 
     pub(super) fn at(&self, place: &Place) -> &Content {
@@ -153,6 +178,27 @@ impl Outline {
         self.at(place).unnamed_block.as_ref()
     }
 
+    fn candidates(&self, group: Group) -> Vec<Candidate<'_>> {
+        let nodes = &self.source.tree.nodes;
+        let fingerprints = self.source.fingerprints.get_or_init(|| Fingerprint::of_all(nodes));
+        let siblings = self.groups.get(&group).into_iter().flatten();
+        siblings
+            .map(|&sibling| Candidate {
+                sibling,
+                fingerprint: &fingerprints[sibling.node],
+            })
+            .collect()
+    }
+
+    fn of_file_or_word(rules: Rules, name: &str, text: &str) -> Self {
+        // The padding of base64 assigns nothing.
+        if text.trim_end_matches('=').contains(['\n', '=', '{', '[', '<', ';']) || text.contains(": ") {
+            Self::of_file(rules, name, text)
+        } else {
+            Self::of_scalar(text.to_owned())
+        }
+    }
+
     fn of_scalar(text: String) -> Self {
         let content = Content {
             values: vec![text],
@@ -167,31 +213,45 @@ impl Outline {
         }
     }
 
-    fn of_tree(tree: Tree) -> Self {
-        let places = find_places(&tree.nodes);
+    fn of_file(rules: Rules, name: &str, text: &str) -> Self {
+        let source = Source {
+            tree: Tree::of(name, text, rules),
+            lines: layout::read_lines(text),
+            fingerprints: OnceLock::new(),
+        };
+        Self::of_source(Arc::new(source), rules, |_, _| None)
+    }
+
+    fn of_source(source: Arc<Source>, rules: Rules, identify: impl FnMut(usize, Group) -> Option<usize>) -> Self {
+        let nodes = &source.tree.nodes;
+        let (locations, groups) = locate(nodes, &find_names(nodes), identify);
         let mut outline = Self {
+            rules,
             form: Form::Structured,
-            comments: tree.comments,
+            groups,
             ..Self::default()
         };
-        outline.comments.sort();
-        outline.contents.entry(Place::default()).or_default().is_block = places.len() > 1;
-        for (node, location) in tree.nodes.into_iter().zip(&places).skip(1) {
-            if is_ordered(&node) {
-                let block = outline.contents.entry(places[node.parent].place.clone()).or_default();
-                block.order.push(location.place.id().join(&node.value));
+        outline.contents.entry(Place::default()).or_default().is_block = locations.len() > 1;
+        for (node, location) in nodes.iter().zip(&locations).skip(1) {
+            if let Some(entry) = entry_in_order(node, &location.place, rules) {
+                let block = outline
+                    .contents
+                    .entry(locations[node.parent].place.clone())
+                    .or_default();
+                block.order.push(entry);
                 block.lines.extend(&node.lines);
             }
             outline.add(node, location);
         }
-        outline
+        Self { source, ..outline }
     }
 
-    fn add(&mut self, node: Node, location: &Location) {
+    fn add(&mut self, node: &Node, location: &Location) {
         let place = &location.place;
         let content = self.contents.entry(place.clone()).or_default();
         content.is_block |= node.has_children;
-        content.is_positional |= location.is_positional;
+        content.is_numbered |= location.is_numbered;
+        content.is_positional |= location.is_positional && self.rules == Rules::Legacy;
         if content.unnamed_block.is_none() {
             content.unnamed_block.clone_from(&location.unnamed_block);
         }
@@ -207,110 +267,20 @@ impl Outline {
         if matches!(node.label, Label::Member(_)) {
             content.order.push(place.id().join(&node.value));
         }
-        content.values.push(node.value);
-        for line in node.lines {
+        content.values.push(node.value.clone());
+        for &line in &node.lines {
             let known = self.settings_by_line.entry(line).or_insert_with(|| place.clone());
             *known = known.shared_with(place);
         }
     }
 }
 
-fn is_ordered(node: &Node) -> bool {
-    match &node.label {
-        Label::Item => true,
-        Label::Directive(name) => {
-            name.starts_with("location ~")
-                || name
-                    .split(' ')
-                    .next()
-                    .is_some_and(|it| ORDERED_DIRECTIVES.contains(&it))
-        }
-        Label::Member(_) | Label::Document => false,
+/// Returns what stands for `node` in the order of its block. A member keeps its turn when its value changes.
+fn entry_in_order(node: &Node, place: &Place, rules: Rules) -> Option<PathId> {
+    match (&node.label, rules) {
+        (Label::Member(_) | Label::Document, Rules::Legacy) => None,
+        (Label::Directive(name), Rules::Legacy) if !is_legacy_ordered_directive(name) => None,
+        (Label::Member(_) | Label::Document, Rules::Current) => Some(place.id()),
+        (Label::Directive(_) | Label::Item, _) => Some(place.id().join(&node.value)),
     }
-}
-
-/// Returns the place of each node, and whether that depends on a position.
-fn find_places(nodes: &[Node]) -> Vec<Location> {
-    let names = find_names(nodes);
-    let mut places = vec![Location::default()];
-    let mut namesakes = BTreeMap::<(PathId, bool), Vec<usize>>::new();
-    for (index, node) in nodes.iter().enumerate().skip(1) {
-        let parent = &places[node.parent].place;
-        let mut place = match &node.label {
-            Label::Member(name) => parent.child(".", name),
-            Label::Directive(heading) if node.has_children => parent.block(heading),
-            Label::Directive(name) => parent.child(" > ", name),
-            Label::Item | Label::Document => parent.clone(),
-        };
-        if node.has_children && !matches!(node.label, Label::Member(_)) {
-            let name = names.get(&index);
-            if let Some((_, name)) = name {
-                place = place.instance(name);
-            }
-            let is_item = matches!(node.label, Label::Item);
-            let earlier = namesakes.entry((place.id(), is_item)).or_default();
-            if !earlier.is_empty() || (is_item && name.is_none()) {
-                place = place.instance(&earlier.len().to_string());
-            }
-            earlier.push(index);
-        }
-        places.push(Location {
-            place,
-            ..Location::default()
-        });
-    }
-    for index in namesakes.into_values().filter(|group| group.len() > 1).flatten() {
-        places[index].is_positional = true;
-    }
-    for (index, node) in nodes.iter().enumerate() {
-        places[index].is_positional |= places[node.parent].is_positional;
-        let is_unnamed = places[index].is_positional || (needs_name(node) && !names.contains_key(&index));
-        let own = is_unnamed.then_some(&places[index].place);
-        let outermost = places[node.parent].unnamed_block.as_ref().or(own).cloned();
-        places[index].unnamed_block = outermost;
-    }
-    places
-}
-
-/// Returns whether `node` is an item or block whose heading does not say which one it is.
-fn needs_name(node: &Node) -> bool {
-    match &node.label {
-        Label::Item => node.has_children,
-        Label::Directive(heading) => node.has_children && BLOCK_NAMES.iter().any(|it| it.0 == heading),
-        Label::Member(_) | Label::Document => false,
-    }
-}
-
-/// Finds the items, blocks and documents that have a name, each with the rank of the setting that gives it.
-fn find_names(nodes: &[Node]) -> BTreeMap<usize, (usize, &str)> {
-    let (mut names, mut document) = (BTreeMap::new(), ROOT);
-    for (index, node) in nodes.iter().enumerate().skip(1) {
-        if matches!(node.label, Label::Document) && node.parent == ROOT {
-            document = index;
-        }
-        // The text of an XML element is its child.
-        let setting = if matches!(node.label, Label::Item) {
-            &nodes[node.parent]
-        } else {
-            node
-        };
-        let (Label::Member(name) | Label::Directive(name)) = &setting.label else {
-            continue;
-        };
-        let (owner, rank) = match &nodes[setting.parent].label {
-            _ if name.ends_with("on-profile") => (document, Some(0)),
-            Label::Item => (setting.parent, ITEM_NAMES.iter().position(|it| it == name)),
-            Label::Directive(block) => (
-                setting.parent,
-                BLOCK_NAMES.iter().position(|it| it.0 == block && it.1 == name),
-            ),
-            Label::Member(_) | Label::Document => continue,
-        };
-        if let Some(rank) = rank.filter(|_| !node.value.is_empty()) {
-            let candidate = (rank, node.value.trim());
-            let best = names.entry(owner).or_insert(candidate);
-            *best = candidate.min(*best);
-        }
-    }
-    names
 }

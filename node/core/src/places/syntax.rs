@@ -8,6 +8,7 @@ mod words;
 mod xml;
 
 use self::words::{assignment, directive, scalar, split_comment};
+use super::rules::Rules;
 
 /// How many levels of files within files are read, as in a YAML block scalar.
 const MAX_EMBEDDING: usize = 2;
@@ -35,10 +36,13 @@ pub(super) struct Node {
     pub(super) has_children: bool,
 }
 
+#[derive(Default)]
 pub(super) struct Tree {
     /// In the order of the text, so parents come first.
     pub(super) nodes: Vec<Node>,
+    /// Sorted, because a comment has no place.
     pub(super) comments: Vec<String>,
+    rules: Rules,
     embedding: usize,
 }
 
@@ -47,15 +51,15 @@ type Line<'t> = (usize, &'t str);
 
 impl Tree {
     /// Reads `text` in the format that the file's `name` or else the text itself suggests.
-    pub(super) fn of(name: &str, text: &str) -> Self {
+    pub(super) fn of(name: &str, text: &str, rules: Rules) -> Self {
         let mut tree = Self {
-            nodes: Vec::new(),
-            comments: Vec::new(),
-            embedding: 0,
+            rules,
+            ..Self::default()
         };
         tree.add(ROOT, Label::Document, 1);
         let lines: Vec<_> = (1..).zip(text.trim_start_matches('\u{feff}').lines()).collect();
         tree.read(ROOT, name, &lines);
+        tree.comments.sort();
         tree
     }
 
@@ -64,6 +68,8 @@ impl Tree {
         let code = || lines.iter().map(|(_, line)| split_comment(line, &["#", "//"]).0);
         let first = code().find(|line| !line.is_empty()).unwrap_or("");
         let has_sections = || code().any(sections::is_heading) && code().any(|line| assignment(line).is_some());
+        let rules = self.rules;
+        let has_braces = || code().any(|line| braces::is_typical(line, rules));
         match extension.to_ascii_lowercase().as_str() {
             "json" => flow::read(self, parent, lines),
             "properties" => sections::read_properties(self, parent, lines),
@@ -72,7 +78,7 @@ impl Tree {
             "hcl" | "tf" | "tfvars" => braces::read(self, parent, lines),
             _ if first.starts_with('<') && !first.starts_with("<<") => xml::read(self, parent, lines),
             _ if first.starts_with(['{', '[']) && !sections::is_heading(first) => flow::read(self, parent, lines),
-            _ if code().any(braces::is_typical) && !sections::is_heading(first) => braces::read(self, parent, lines),
+            _ if has_braces() && !sections::is_heading(first) => braces::read(self, parent, lines),
             _ if has_sections() => sections::read(self, parent, lines),
             other => indented::read(self, parent, lines, matches!(other, "conf" | "cfg")),
         }

@@ -6,7 +6,7 @@ use super::{History, Stack, Unsettled};
 use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{inheritance_chain, iter_lineage};
-use crate::places::{Edits, Fate, Outline};
+use crate::places::{Edits, Fate, Outline, Rules};
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
@@ -44,12 +44,17 @@ impl<V: StateView> History<'_, V> {
             Some(own) => Some(own),
             None => self.inherited_value(namespace, key)?,
         };
-        let settled = Arc::new(Outline::of(key, settled.as_ref()));
-        let later = Outline::of(key, value);
+        let rules = Rules::of(self.view)?;
+        let settled = Arc::new(Outline::under(rules, key, settled.as_ref()));
+        let later = Outline::under(rules, key, value);
         let (mut beneath, mut before, mut share) = (&stack.settled, Arc::clone(&settled), Carried::Nothing);
         let mut shares = Vec::new();
         for (layer, unsettled) in stack.unsettled.iter().rev() {
-            let after = Arc::new(Outline::of(key, self.value(namespace, key, layer.number)?.as_ref()));
+            let after = Arc::new(Outline::under(
+                rules,
+                key,
+                self.value(namespace, key, layer.number)?.as_ref(),
+            ));
             // A layer that repeats the one beneath it makes the same change, and so has the same share.
             if layer.is_lost {
                 share = Carried::Part;

@@ -3,12 +3,13 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::sync::Arc;
 
 use super::{Carried, History, Layer};
 use crate::cluster_version::Feature;
 use crate::entry::{Version, VersionFailure};
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::places::{Edits, Outline};
+use crate::places::{Edits, Outline, Rules};
 use crate::rollout::HeldChange;
 use crate::state::StateView;
 use crate::value::ConfigValue;
@@ -37,7 +38,8 @@ impl<'a> Candidate<'a> {
     }
 
     fn carries(&self, edits: &Edits) -> Carried {
-        Carried::of(edits, self.outline.get_or_init(|| Outline::of(self.key, self.value)))
+        let read = || Outline::under(edits.rules(), self.key, self.value);
+        Carried::of(edits, self.outline.get_or_init(read))
     }
 }
 
@@ -49,10 +51,12 @@ impl<V: StateView> History<'_, V> {
         key: &ConfigKey,
         failure: &VersionFailure,
     ) -> Result<Option<Edits>, V::Error> {
-        let Some([before, after]) = self.failed_sides(namespace, key, failure)? else {
+        let Some(sides) = self.failed_sides(namespace, key, failure)? else {
             return Ok(None);
         };
-        let edits = Edits::between(key, before.as_ref(), after.as_ref());
+        let rules = Rules::of(self.view)?;
+        let [before, after] = sides.map(|side| Arc::new(Outline::under(rules, key, side.as_ref())));
+        let edits = Edits::between_outlines(key, before, after);
         // What it only took back of earlier failures has not failed.
         let outcomes = Self::new(self.view).outcomes(namespace, key)?;
         let Some(first) =
@@ -61,7 +65,7 @@ impl<V: StateView> History<'_, V> {
             return Ok(Some(edits));
         };
         Ok(Some(match self.failed_sides(namespace, key, first)? {
-            Some([good, _]) => edits.beyond(&Outline::of(key, good.as_ref())),
+            Some([good, _]) => edits.beyond(&Outline::under(rules, key, good.as_ref())),
             None => edits,
         }))
     }

@@ -6,6 +6,7 @@ pub mod acts;
 pub mod alter;
 pub mod builders;
 pub mod calls;
+pub mod files;
 pub mod forge;
 pub mod git_history;
 pub mod history;

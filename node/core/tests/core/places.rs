@@ -1,10 +1,14 @@
 //! What a change has edited, and what later values make of it.
 
+mod laws;
+
 use confman_core::places::Fate::{Dropped, Edited, Kept};
 use confman_core::places::{Edits, Fate, Outline};
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{key, value};
 use proptest::prelude::*;
+
+const LAYOUT: &str = "the layout or comments";
 
 fn text(text: &str) -> ConfigValue {
     ConfigValue::from_text(text).expect("a text")
@@ -16,10 +20,7 @@ fn check(name: &str, [before, after]: [&str; 2], places: &[&str], fates: &[(&str
     let edits = Edits::between(&key(name), Some(&text(before)), Some(&text(after)));
     assert_eq!(edits.places().map(ToString::to_string).collect::<Vec<_>>(), places);
     // The blank line keeps equal digests from deciding.
-    let sides = [
-        (before, Dropped),
-        (after, if places.is_empty() { Dropped } else { Kept }),
-    ];
+    let sides = [(before, Dropped), (after, Kept)];
     for (later, fate) in fates.iter().chain(&sides) {
         assert_eq!(edits.fate_in(Some(&text(&format!("{later}\n")))), *fate, "{later}");
     }
@@ -123,7 +124,7 @@ fn renamed_block_keeps_its_line_unless_the_change_named_it() {
 }
 
 #[test]
-fn order_counts_only_where_it_matters() {
+fn order_of_all_siblings_counts() {
     check(
         "a.conf",
         ["a { allow x; deny all; }", "a { deny all; allow x; }"],
@@ -136,7 +137,12 @@ fn order_counts_only_where_it_matters() {
         &["a"],
         &[("a: [z, y, x]", Kept), ("a: [x, z, y]", Dropped)],
     );
-    check("a.yml", ["a:\n  x: 1\n  y: 2", "a:\n\n    y: 2\n    x: 1"], &[], &[]);
+    check(
+        "a.yml",
+        ["a:\n  x: 1\n  y: 2", "a:\n\n    y: 2\n    x: 1"],
+        &["a"],
+        &[("a:\n y: 3\n x: 1", Kept)],
+    );
 }
 
 #[test]
@@ -195,9 +201,46 @@ fn every_format_has_places() {
 }
 
 #[test]
-fn comments_count_only_alone() {
-    check("a.yml", ["n: 1", "n: 2 # why"], &["n"], &[("n: 1 # why", Dropped)]);
-    check("a.yml", ["n: 1", "n: 1 # why"], &[""], &[("n: 2 # why", Kept)]);
+fn lines_that_no_place_explains_are_the_edit() {
+    for (name, good, bad) in [
+        ("a.conf", "http {\n  listen 80;\n}\n", "http {\n  listen 80;\n"),
+        ("a.json", "\"b\": {\n\"c\": 1\n}\n}", "\"b\": {\n\"c\": 1,\n}\n}"),
+        ("a.yml", "b:\n  c: 1\n", "b:\n\tc: 1\n"),
+        ("a.xml", "<b>\n<c>1</c>\n</b>\n", "<b>\n<c>1</d>\n</b>\n"),
+        ("a.properties", "user=shop\n", "user=shop \n"),
+        ("a.sh", "echo one\n", "echo one\r\n"),
+        ("a.yml", "b: 1\n", "# why\nb: 1\n"),
+    ] {
+        let file = |level: u8, body: &str| match name {
+            "a.json" => format!("{{\"level\": {level},\n\"a\": 1,\n{body}"),
+            "a.xml" => format!("<level>{level}</level>\n<a>1</a>\n{body}"),
+            "a.conf" => format!("level {level};\na 1;\n{body}"),
+            _ => format!("level: {level}\na: 1\n{body}"),
+        };
+        let fates = [(&*file(2, bad), Kept), (&*file(2, good), Dropped)];
+        check(name, [&file(1, good), &file(1, bad)], &[LAYOUT], &fates);
+
+        // Beside a setting, those lines warn and do not block.
+        let edits = Edits::between(&key(name), Some(&text(&file(1, good))), Some(&text(&file(2, bad))));
+        assert_eq!(edits.fate_in(Some(&text(&file(1, bad)))), Edited, "{bad}");
+    }
+}
+
+#[test]
+fn correcting_the_syntax_of_new_lines_may_be_the_fix() {
+    for (name, before, broken, fixed) in [
+        ("a.conf", "a 1;\n", "a 1;\nb {\n  c 1;\n", "a 1;\nb {\n  c 1;\n}\n"),
+        (
+            "a.json",
+            "{\n\"a\": 1\n}",
+            "{\n\"a\": 1,\n\"b\": 1,\n}",
+            "{\n\"a\": 1,\n\"b\": 1\n}",
+        ),
+        ("a.properties", "a=1\n", "a=1\nb=x \n", "a=1\nb=x\n"),
+    ] {
+        let edits = Edits::between(&key(name), Some(&text(before)), Some(&text(broken)));
+        assert_eq!(edits.fate_in(Some(&text(fixed))), Edited, "{fixed}");
+    }
 }
 
 #[test]
@@ -239,7 +282,7 @@ fn continued_value_has_no_lines_of_the_gap() {
     assert_eq!(outline.place_of_line(1_000), None);
     assert_eq!(
         outline.lines_of(outline.place_of_line(1).expect("a place")),
-        [1, 50_200]
+        [1, 2, 50_199, 50_200]
     );
 }
 
@@ -266,7 +309,8 @@ proptest! {
         let [before, after, later] = texts.map(|it| text(&it));
         for name in ["a", "a.json", "a.yml", "a.properties", "a.toml", "a.hcl"] {
             let edits = Edits::between(&key(name), Some(&before), Some(&after));
-            prop_assert_eq!(edits.fates_in(Some(&later)).len(), edits.places().count());
+            prop_assert!(edits.fates_in(Some(&later)).len() >= edits.places().count());
+            prop_assert_eq!(edits.is_empty(), before == after);
         }
     }
 }

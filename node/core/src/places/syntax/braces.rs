@@ -1,11 +1,13 @@
 //! Reads blocks in braces, as in nginx and HCL.
 
 use super::words::{assignment, mapping, split_words, unquoted};
-use super::{Label, Line, Tree};
+use super::{Label, Line, Rules, Tree};
 
 /// Returns whether a line suggests this format.
-pub(super) fn is_typical(code: &str) -> bool {
-    let has_syntax = code.ends_with(['{', ';']) || (code.ends_with('}') && code.contains(" { "));
+pub(super) fn is_typical(code: &str, rules: Rules) -> bool {
+    // Braces without a statement are a condition, as in `HAProxy`.
+    let has_statement = code.contains(';') || rules == Rules::Legacy;
+    let has_syntax = code.ends_with(['{', ';']) || (code.ends_with('}') && code.contains(" { ") && has_statement);
     has_syntax && !code.starts_with([';', '-', '{']) && assignment(code).is_none() && mapping(code).is_none()
 }
 

@@ -1,0 +1,87 @@
+//! Compares versions as plain text, for whatever the outline does not record: whitespace, punctuation and comments.
+//!
+//! A text is taken as its lines and its pairs of neighbouring lines. That shows their order too, and needs no diff.
+
+use std::collections::BTreeMap;
+
+use super::fate::{Fate, tally};
+use super::place::PathId;
+
+#[derive(Clone, Copy)]
+pub(super) struct Line {
+    exact: PathId,
+    /// Without the whitespace around it.
+    pub(super) trimmed: PathId,
+    is_blank: bool,
+}
+
+/// A text that ends in a newline has a blank line after it.
+pub(super) fn read_lines(text: &str) -> Vec<Line> {
+    let line = |text: &str| Line {
+        exact: PathId::ROOT.join(text),
+        trimmed: PathId::ROOT.join(text.trim()),
+        is_blank: text.trim().is_empty(),
+    };
+    text.split('\n').map(line).collect()
+}
+
+/// How often a line or a pair of lines occurs before a change, after it, and later.
+type Counts = [usize; 3];
+
+/// The fate of all that differs between the first two of `sides`.
+pub(super) fn fate(sides: [&[Line]; 3]) -> Fate {
+    let mut changed = count_lines(sides).into_values().chain(count_pairs(sides).into_values());
+    if keeps(sides) {
+        Fate::Kept
+    } else if changed.all(|[was, became, is]| became >= was || is >= was) {
+        Fate::Dropped
+    } else {
+        Fate::Edited
+    }
+}
+
+/// Returns whether the last of `sides` has a line or pair that the change introduced, or else all of the change.
+pub(super) fn keeps(sides: [&[Line]; 3]) -> bool {
+    let mut changed: Vec<_> = count_lines(sides).into_values().collect();
+    changed.extend(count_pairs(sides).into_values());
+    changed.retain(|[was, became, _]| was != became);
+    let has_new_text = changed.iter().any(|&[was, _, is]| was == 0 && is > 0);
+    has_new_text || (!changed.is_empty() && changed.iter().all(|[_, became, is]| is == became))
+}
+
+/// Returns whether the last of `sides` corrects lines of the change, and not more lines than that has.
+pub(super) fn corrects(sides: [&[Line]; 3]) -> bool {
+    let filled = sides.map(|side| side.iter().copied().filter(|line| !line.is_blank).collect::<Vec<_>>());
+    let sides = filled.each_ref().map(Vec::as_slice);
+    let (mut changed, mut corrected) = (0, 0);
+    for [was, became, is] in count_lines(sides).into_values() {
+        changed += was.abs_diff(became);
+        corrected += became.abs_diff(is);
+    }
+    let mut pairs = count_pairs(sides).into_values();
+    // Replacing one line removes one and adds one.
+    (1..=changed.max(2)).contains(&corrected) && pairs.any(|[was, became, is]| became > was.max(is))
+}
+
+/// Returns whether the change only has other whitespace around lines, and the last of `sides` has the original lines.
+pub(super) fn restores_whitespace(sides: [&[Line]; 3]) -> bool {
+    let [before, after, _] = sides.map(|side| side.iter().map(|line| line.trimmed));
+    let is_restored = |[was, became, is]: Counts| was == became || is == was;
+    before.eq(after) && count_lines(sides).into_values().all(is_restored) && !keeps(sides)
+}
+
+/// A blank line says nothing without its neighbours.
+fn count_lines(sides: [&[Line]; 3]) -> BTreeMap<PathId, Counts> {
+    tally(sides.map(|side| side.iter().filter(|line| !line.is_blank).map(|line| line.exact)))
+}
+
+/// `None` stands for the start or the end of the text.
+fn count_pairs(sides: [&[Line]; 3]) -> BTreeMap<[Option<PathId>; 2], Counts> {
+    tally(sides.map(|side| {
+        let lines = || side.iter().map(|line| Some(line.exact));
+        std::iter::once(None)
+            .chain(lines())
+            .zip(lines().chain([None]))
+            .map(<[_; 2]>::from)
+    }))
+}
