@@ -3,13 +3,13 @@
 mod change;
 #[cfg(test)]
 mod line_tests;
-mod markers;
 
 use std::collections::BTreeMap;
 
+use confman_core::ids::ConfigKey;
 use confman_core::json::{Json, JsonNode, pointer_token};
 use confman_core::value::{ConfigValue, ValueType};
-use confman_formats::merge::merge_with_markers;
+use confman_formats::merge::{Conflict, FileMerge};
 
 pub(crate) use self::change::ValueEdit;
 use crate::budget::large_work;
@@ -23,26 +23,36 @@ pub(crate) struct Merged {
     pub(crate) value: ConfigValue,
     /// JSON Pointers to the first such parts; the empty one for text.
     pub(crate) conflicts: Vec<String>,
+    /// Why the first conflict in a text is one.
+    pub(crate) reason: Option<Conflict>,
 }
 
 /// Merges two edits of `base`. Returns `None` if they conflict as a whole. The values must not be secrets.
-pub(crate) fn merge(base: Option<&ConfigValue>, ours: &ConfigValue, theirs: &ConfigValue) -> Option<Merged> {
+pub(crate) fn merge(
+    key: &ConfigKey,
+    base: Option<&ConfigValue>,
+    ours: &ConfigValue,
+    theirs: &ConfigValue,
+) -> Option<Merged> {
     if ours == theirs || base == Some(ours) || base == Some(theirs) {
         let value = if base == Some(ours) { theirs } else { ours };
         return Some(Merged {
             value: value.clone(),
             conflicts: Vec::new(),
+            reason: None,
         });
     }
     let sides = [base?, ours, theirs];
-    let are_all = |kind| sides.iter().all(|side| side.value_type() == kind);
-    if are_all(ValueType::String) {
-        large_work::run_on(sides, || merge_text(sides))
-    } else if are_all(ValueType::Json) {
-        large_work::run_on(sides, || merge_json(sides))
-    } else {
-        None
+    if sides.iter().all(|side| side.value_type() == ValueType::Json) {
+        return large_work::run_on(sides, || merge_json(sides));
     }
+    let merged = merge_files(key, sides)?;
+    let reason = merged.conflicts().next().cloned();
+    Some(Merged {
+        value: ConfigValue::from_text(&merged.marked_text()).ok()?,
+        conflicts: reason.iter().map(|_| String::new()).collect(),
+        reason,
+    })
 }
 
 /// Returns 0 for a value that is not text.
@@ -50,7 +60,11 @@ pub(crate) fn count_lines(value: &ConfigValue) -> usize {
     value.json_string().map_or(0, |text| text.lines().count())
 }
 
-fn merge_text(sides: [&ConfigValue; 3]) -> Option<Merged> {
+/// Takes the base, our side and their side. Returns `None` unless they are files that can be merged.
+fn merge_files(key: &ConfigKey, sides: [&ConfigValue; 3]) -> Option<FileMerge> {
+    if sides.iter().any(|side| side.value_type() != ValueType::String) {
+        return None;
+    }
     let [base, ours, theirs] = sides.map(ConfigValue::json_string);
     let (base, ours, theirs) = (base?, ours?, theirs?);
     let longest = [&base, &ours, &theirs]
@@ -61,10 +75,9 @@ fn merge_text(sides: [&ConfigValue; 3]) -> Option<Merged> {
     if !(2..=MAX_LINES).contains(&longest) {
         return None;
     }
-    let merged = merge_with_markers(&base, &ours, &theirs);
-    let conflicts = merged.has_conflicts.then(String::new).into_iter().collect();
-    let value = ConfigValue::from_text(&merged.text).ok()?;
-    Some(Merged { value, conflicts })
+    Some(large_work::run_on(sides, || {
+        FileMerge::new(key.as_str(), &base, &ours, &theirs)
+    }))
 }
 
 fn merge_json(sides: [&ConfigValue; 3]) -> Option<Merged> {
@@ -73,7 +86,11 @@ fn merge_json(sides: [&ConfigValue; 3]) -> Option<Merged> {
     let mut conflicts = Vec::new();
     let text = merge_member("", [base.as_ref(), ours.as_ref(), theirs.as_ref()], &mut conflicts)?;
     let value = ConfigValue::from_json_text(&text).ok()?;
-    Some(Merged { value, conflicts })
+    Some(Merged {
+        value,
+        conflicts,
+        reason: None,
+    })
 }
 
 /// Returns the merged JSON text, or `None` if the member is removed. Canonical texts are equal exactly if their values are.
@@ -119,7 +136,7 @@ mod tests {
 
     fn merged(sides: [Value; 3]) -> Option<(Value, Vec<String>)> {
         let [base, ours, theirs] = sides.map(|side| ConfigValue::from_json_text(&side.to_string()).expect("JSON"));
-        let merged = merge(Some(&base), &ours, &theirs)?;
+        let merged = merge(&ConfigKey::parse("app").expect("a key"), Some(&base), &ours, &theirs)?;
         Some((
             serde_json::from_str(&merged.value.to_json_text()).expect("JSON"),
             merged.conflicts,
@@ -131,7 +148,7 @@ mod tests {
         let apart = merged([json!("a\r\nb\nc"), json!("A\r\nb\nc"), json!("a\r\nb\nC")]);
         assert_eq!(apart, Some((json!("A\r\nb\nC"), vec![])));
         let same_line = merged([json!("a\nb"), json!("a\n1"), json!("a\n2")]);
-        let marked = json!("a\n<<<<<<< ours\n1\n=======\n2\n>>>>>>> theirs\n");
+        let marked = json!("a\n<<<<<<< ours\n1\n=======\n2\n>>>>>>> theirs");
         assert_eq!(same_line, Some((marked, vec![String::new()])));
     }
 

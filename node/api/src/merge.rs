@@ -58,6 +58,9 @@ pub struct MergeView {
     /// JSON Pointers to the members that both sides changed; the empty pointer stands for the whole value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conflicts: Vec<String>,
+    /// Why the first conflict in a text is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
     /// What others changed: the diff from the base version to the live one.
     pub diff: DiffView,
     /// The author of the key's last version.

@@ -22,6 +22,29 @@ pub(crate) mod limits {
         MAX_VALUES as VALUES,
     };
 }
+pub(crate) mod merge {
+    use crate::merge::{FileMerge, MergedLines, merge_for_winner};
+
+    pub fn merge_lines(base: &str, winner: &str, other: &str) -> MergedLines {
+        merge_for_winner("", base, winner, other)
+    }
+    pub fn merge_with_markers(base: &str, ours: &str, theirs: &str) -> MergedLines {
+        let merged = FileMerge::new("", base, ours, theirs);
+        let has_conflicts = merged.conflicts().next().is_some();
+        let text = merged.marked_text();
+        MergedLines { text, has_conflicts }
+    }
+    pub fn try_merge_lines(
+        base: &str,
+        ours: &str,
+        theirs: &str,
+        keeps_ours: impl Fn([&str; 3]) -> bool,
+    ) -> Option<String> {
+        let merged = FileMerge::new("", base, ours, theirs);
+        let settled = merged.contested_lines().into_iter().filter(|lines| keeps_ours(*lines));
+        (settled.count() == merged.conflicts().count()).then(|| merged.text())
+    }
+}
 pub(crate) mod options {
     pub use crate::options::{
         ArrayStyle as Arrays, BooleanMode as Booleans, CredentialPolicy as Credentials, DuplicatePolicy as Duplicates,

@@ -25,6 +25,17 @@ fn merge_inverse(before: &ConfigValue, after: &ConfigValue, later: &ConfigValue)
     ValueEdit::new(&key(), before, after).take_out_of(later)
 }
 
+fn marked_text(edit: &ValueEdit<'_>, target: &ConfigValue) -> String {
+    edit.apply_to(target).expect_err("a conflict").expect("a file").text
+}
+
+fn take_ours(marked: &str) -> String {
+    let parts = marked
+        .split("<<<<<<< ours\n")
+        .flat_map(|part| part.split(">>>>>>> theirs\n"));
+    parts.filter_map(|part| part.split("=======\n").next()).collect()
+}
+
 /// Makes one edit to each line of a file whose lines all differ. Unknown edits keep the line.
 fn edited(side: &str, edits: &[u8]) -> Vec<String> {
     let mut lines = Vec::new();
@@ -54,7 +65,7 @@ proptest! {
 
         let [old, left, right] = [&base, &ours, &theirs].map(|lines| text(&lines.concat()));
         let promoted = ValueEdit::new(&key(), &old, &left).apply_to(&right);
-        for value in promoted.into_iter().chain(merge_inverse(&right, &old, &left)) {
+        for value in promoted.ok().into_iter().chain(merge_inverse(&right, &old, &left)) {
             let file = value.json_string().expect("text");
             let mut lines: Vec<&str> = file.lines().collect();
             lines.sort_unstable();
@@ -73,7 +84,7 @@ fn revert_skips_only_a_setting_that_has_another_value() {
         ("a=2 # why\nb=2\nc=1\n", None),
         ("renamed=2\nb=2\nc=1\n", None),
         ("b=2\nc=1\n", None),
-        ("a=3\nb=2\nc=1\n[other]\na=2\n", None),
+        ("a=3\nb=2\nc=1\n[other]\na=2\n", Some("a=3\nb=1\nc=1\n[other]\na=2\n")),
     ] {
         assert_eq!(
             merge_inverse(&before, &after, &text(current)),
@@ -90,13 +101,13 @@ fn change_of_another_place_is_a_conflict_with_lines() {
             "location /preview {\n  deny all;\n}\n",
             "location /preview {\n  allow all;\n}\n",
             "location /admin {\n  deny all;\n}\n",
-            "  deny all;\n=======\nlocation /preview {\n",
+            "ours\n  deny all;\n=======\n  allow all;\n>",
         ),
         (
             "a=1\nb=1\n",
             "wait=30\na=1\nb=1\n",
             "a=1\nb=1\nwait=5\n",
-            "ours\nwait=5\n=======\nwait=30\n>",
+            "ours\nwait=5\n=======\n>",
         ),
         (
             "wait=30\na=1\nb=1\n",
@@ -107,8 +118,7 @@ fn change_of_another_place_is_a_conflict_with_lines() {
     ] {
         let (key, [before, after, target]) = (key(), [before, after, target].map(text));
         let edit = ValueEdit::new(&key, &before, &after);
-        assert_eq!(edit.apply_to(&target), None, "{sides}");
-        let marked = edit.mark_conflicts(&target).expect("a file");
+        let marked = marked_text(&edit, &target);
         assert!(marked.contains(sides), "{marked}");
     }
 }
@@ -116,7 +126,7 @@ fn change_of_another_place_is_a_conflict_with_lines() {
 #[test]
 fn list_that_has_half_of_a_change_gets_the_rest() {
     let [before, after, target] = ["b\nc\nd\n", "a\nb\nc\nd\ne\n", "a\nb\nown\nc\nd\n"].map(text);
-    let promoted = ValueEdit::new(&key(), &before, &after).apply_to(&target);
+    let promoted = ValueEdit::new(&key(), &before, &after).apply_to(&target).ok();
     assert_eq!(promoted, Some(text("a\nb\nown\nc\nd\ne\n")));
 }
 
@@ -133,15 +143,13 @@ fn unnamed_item_is_promoted_only_into_the_same_one() {
         };
         let (key, before, after) = (key(), file("/preview", "true", "1"), file("/preview", "false", "1"));
         let edit = ValueEdit::new(&key, &before, &after);
-        assert_eq!(edit.apply_to(&file("/admin", "true", "1")), None, "{template}");
-        let promoted = edit.apply_to(&file("/preview", "true", "2"));
+        assert!(edit.apply_to(&file("/admin", "true", "1")).is_err(), "{template}");
+        let promoted = edit.apply_to(&file("/preview", "true", "2")).ok();
         assert_eq!(promoted, Some(file("/preview", "false", "2")), "{template}");
 
         // A conflict elsewhere must not leave the edit outside the markers.
         let (wider, admin) = (file("/preview", "false", "3"), file("/admin", "true", "2"));
-        let marked = ValueEdit::new(&key, &before, &wider)
-            .mark_conflicts(&admin)
-            .expect("a file");
-        assert_eq!(text(&super::markers::take_ours(&marked)), admin);
+        let marked = marked_text(&ValueEdit::new(&key, &before, &wider), &admin);
+        assert_eq!(text(&take_ours(&marked)), admin);
     }
 }

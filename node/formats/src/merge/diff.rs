@@ -26,10 +26,6 @@ pub(super) fn pick_changed<T: Copy + PartialEq>([base, winner, other]: [T; 3]) -
 }
 
 /// Divides both sequences into blocks, with as many equal ones as possible. Returns `None` if that takes too long.
-pub(super) fn compare<T: Eq + Hash>(old: &[T], new: &[T]) -> Option<Vec<Block>> {
-    compare_within(old, new, MAX_STEPS)
-}
-
 pub(super) fn compare_within<T: Eq + Hash>(old: &[T], new: &[T], steps: usize) -> Option<Vec<Block>> {
     let ids: HashMap<&T, usize> = old.iter().zip(0..).collect();
     let shared = new
@@ -70,12 +66,6 @@ pub(super) fn compare_within<T: Eq + Hash>(old: &[T], new: &[T], steps: usize) -
         }
     }
     Some(blocks)
-}
-
-/// Counts the added and the removed items.
-pub(super) fn distance(blocks: &[Block]) -> usize {
-    let changed = blocks.iter().filter(|block| !block.is_equal);
-    changed.map(|block| block.old.len() + block.new.len()).sum()
 }
 
 fn longest_common(old: &[usize], new: &[usize], mut budget: usize) -> Option<Vec<(usize, usize)>> {

@@ -13,7 +13,7 @@ pub(super) struct Endings {
 }
 
 impl Endings {
-    /// Takes the base, the winner and the other side.
+    /// Takes the base, our side and their side.
     pub(super) fn merge(sides: [&str; 3]) -> Self {
         let is_mixed = |text: &str| (1..text.matches('\n').count()).contains(&text.matches("\r\n").count());
         let newlines = sides.map(|text| newline_of(if text.contains('\n') { text } else { sides[0] }));
@@ -36,7 +36,8 @@ impl Endings {
     }
 
     pub(super) fn restore(&self, mut text: &str) -> String {
-        if !self.has_last_newline {
+        // A blank line is nothing but its newline.
+        if !self.has_last_newline && text.lines().next_back().is_some_and(|line| !line.is_empty()) {
             text = text
                 .strip_suffix("\r\n")
                 .or_else(|| text.strip_suffix('\n'))

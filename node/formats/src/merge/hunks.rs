@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::iter::successors;
 use std::ops::Range;
 
-use super::diff::{MAX_STEPS, compare_within};
+use super::diff::{Block, MAX_STEPS, compare_within};
 
 const STEPS_PER_LINE: usize = 16;
 
@@ -14,6 +14,15 @@ const STEPS_PER_LINE: usize = 16;
 pub struct Hunk {
     pub old: Range<usize>,
     pub new: Range<usize>,
+}
+
+impl Hunk {
+    pub(super) fn shifted(&self, in_old: usize, in_new: usize) -> Self {
+        Self {
+            old: self.old.start + in_old..self.old.end + in_old,
+            new: self.new.start + in_new..self.new.end + in_new,
+        }
+    }
 }
 
 /// Lists what differs, in order. At least one equal line separates two hunks.
@@ -47,10 +56,8 @@ impl Texts<'_> {
 
     fn shortest(&self, piece: &Hunk, steps: usize) -> Option<Vec<Hunk>> {
         let blocks = compare_within(&self.old[piece.old.clone()], &self.new[piece.new.clone()], steps)?;
-        let hunks = blocks.iter().filter(|block| !block.is_equal).map(|block| Hunk {
-            old: shifted(&block.old, piece.old.start),
-            new: shifted(&block.new, piece.new.start),
-        });
+        let changed = blocks.into_iter().filter(|block| !block.is_equal);
+        let hunks = changed.map(|Block { old, new, .. }| Hunk { old, new }.shifted(piece.old.start, piece.new.start));
         Some(hunks.collect())
     }
 
@@ -88,8 +95,7 @@ impl Texts<'_> {
             }
             let limit = hunks.get(index + 1).map_or(self.old.len(), |next| next.old.start);
             while hunk.old.end < limit && self.has_equal_ends(&hunk, 0) {
-                hunk.old = shifted(&hunk.old, 1);
-                hunk.new = shifted(&hunk.new, 1);
+                hunk = hunk.shifted(1, 1);
             }
             aligned.push(hunk);
         }
@@ -105,10 +111,6 @@ impl Texts<'_> {
         self.old[hunk.old.start - up] == self.old[hunk.old.end - up]
             && self.new[hunk.new.start - up] == self.new[hunk.new.end - up]
     }
-}
-
-fn shifted(range: &Range<usize>, by: usize) -> Range<usize> {
-    range.start + by..range.end + by
 }
 
 /// Maps each line in `range` to its position, or to `None` if it repeats.

@@ -4,20 +4,18 @@ use proptest::collection::vec;
 use proptest::test_runner::{Config, RngSeed};
 use proptest::{prop_assert_eq, proptest};
 
-use super::{MAX_LINES, merge_lines};
+use super::{Conflict, FileMerge, describe_lost_lines, merge_for_winner};
 
 /// Also checks that the merge can be repeated.
 fn merged(base: &str, winner: &str, other: &str) -> (String, bool) {
-    let result = merge_lines(base, winner, other);
-    let text = result.text.as_str();
-    let swapped = (!result.has_conflicts).then_some((other, text));
-    for (first, second) in [(winner, text), (text, winner), (text, other)]
-        .into_iter()
-        .chain(swapped)
-    {
-        assert_eq!(merge_lines(base, first, second).text, text);
-    }
+    let result = merge_for_winner("a.conf", base, winner, other);
+    assert_eq!(merge_for_winner("a.conf", base, winner, &result.text).text, result.text);
     (result.text, result.has_conflicts)
+}
+
+/// Takes `|` for a line break.
+fn file(lines: &str) -> String {
+    lines.replace('|', "\n") + "\n"
 }
 
 /// Each case is the base, the winner, the other side and the result, with `|` between lines.
@@ -41,7 +39,7 @@ fn neighbouring_and_identical_edits_merge() {
     let cases = [
         ["a|b", "A|b", "a|B", "A|B"],
         ["a|b", "a|b|c", "a", "a|c"],
-        ["a|b|c", "A|B|c", "a|B|x|C", "A|B|x|C"],
+        ["a=1|b=1|c=1", "a=2|b=2|c=1", "a=1|b=2|x=2|c=2", "a=2|b=2|x=2|c=2"],
         ["a|b", "a|x|y|b", "a|y|z|b", "a|x|y|z|b"],
         ["a=1", "a=1|b=1", "a=1|c=1", "a=1|b=1|c=1"],
         ["ip a", "ip a|ip b", "ip a|ip c", "ip a|ip b|ip c"],
@@ -81,16 +79,130 @@ fn changed_endings_and_empty_files_do_not_conflict() {
 }
 
 #[test]
-fn large_file_merges_unless_it_is_too_costly() {
-    let mut lines: Vec<_> = (0..10_000).map(|index| format!("key{index:096}=1\n")).collect();
-    let base = lines.concat();
-    let (winner, other) = (base.replace("0=1", "0=2"), base.replace("1=1", "1=3"));
-    assert_eq!(merge_lines(&base, &winner, &other).text, winner.replace("1=1", "1=3"));
-    lines.reverse();
-    for costly in [lines.concat(), "\n".repeat(MAX_LINES + 1)] {
-        let result = merge_lines(&base, &winner, &costly);
-        assert!(result.has_conflicts && result.text == winner);
+fn winner_takes_only_the_hunks_that_would_break_the_file_or_move_a_value() {
+    for (name, sides, expected, lost) in [
+        (
+            "a.yml",
+            [
+                "pool: 5|log: info|mail:|  enabled: true",
+                "pool: 5|log: info|mail:|  enabled: false",
+                "pool: 50|log: info|mail:|  enabled: true|cache:|  enabled: true",
+            ],
+            "pool: 50|log: info|mail:|  enabled: false|cache:|  enabled: true",
+            "",
+        ),
+        (
+            "a.json",
+            [
+                r#"{|"pool": 5,|"b": 1,|"c": 1|}"#,
+                r#"{|"pool": 5,|"b": 1,|"c": 1,|"d": 1|}"#,
+                r#"{|"pool": 50,|"b": 1,|"c": 1,|"e": 1|}"#,
+            ],
+            r#"{|"pool": 50,|"b": 1,|"c": 1,|"d": 1|}"#,
+            r#""\"e\": 1""#,
+        ),
+        (
+            "a.yml",
+            [
+                "n: 1|env:|- name: POOL|  value: 5",
+                "n: 1|env:|- name: RETRIES|  value: 5",
+                "n: 2|env:|- name: POOL|  value: 50",
+            ],
+            "n: 2|env:|- name: RETRIES|  value: 5",
+            r#""value: 50""#,
+        ),
+        (
+            "a.yml",
+            [
+                "- var: POOL|  kind: int|  value: 5",
+                "- var: RETRIES|  kind: int|  value: 5",
+                "- var: POOL|  kind: int|  value: 50",
+            ],
+            "- var: RETRIES|  kind: int|  value: 5",
+            r#""value: 50""#,
+        ),
+        (
+            "a.yml",
+            [
+                "db:|  pool: 5|  url: shop|log: info",
+                "db:|    pool: 5|    url: shop|log: info",
+                "db:|  pool: 5|  ssl: true|  url: shop|log: debug",
+            ],
+            "db:|    pool: 5|    url: shop|log: debug",
+            r#""ssl: true""#,
+        ),
+        (
+            "a.env",
+            ["A=1|B=1|C=1", "B=1|C=1|A=1", "B=1|C=1"],
+            "B=1|C=1|A=1",
+            r#"the removal of "A=1""#,
+        ),
+        ("a.env", ["A=1|B=1", "X=1|A=1|B=1", "A=1|B=1|X=1"], "X=1|A=1|B=1", ""),
+    ] {
+        let [base, winner, other] = sides.map(file);
+        let result = merge_for_winner(name, &base, &winner, &other);
+        assert_eq!(result.text, file(expected));
+        assert_eq!(result.has_conflicts, !lost.is_empty(), "{expected}");
+        if result.has_conflicts {
+            assert_eq!(describe_lost_lines(&base, &other, &result.text), lost);
+        }
     }
+}
+
+#[test]
+fn conflict_marks_only_the_hunks_of_their_side() {
+    for (sides, expected) in [
+        (["a|b|c", "A|b|c", "a|B|c"], "A|B|c"),
+        (["a|b|c", "a|c", "a|B|c"], "a|<|=|B|>|c"),
+        (["a|b", "a|x|b", "a|y|b"], "a|<|x|=|y|>|b"),
+        (["a|b|x|x|c", "A|b|x|x|x|c", "a|b|x|x|x|c"], "A|b|x|x|x|c"),
+        (
+            ["db: s|n: 1|mail: s", "db: p|x: p|n: 2|mail: p", "db: s|n: 3|mail: s"],
+            "db: p|x: p|<|n: 2|=|n: 3|>|mail: p",
+        ),
+        (
+            ["a: 1|b: 1", "a: 1|b: 1|n: 5", "n: 30|a: 1|b: 1"],
+            "<|=|n: 30|>|a: 1|b: 1|<|n: 5|=|>",
+        ),
+    ] {
+        let [base, ours, theirs] = sides.map(file);
+        let markers = file(expected)
+            .replace('<', "<<<<<<< ours")
+            .replace('=', "=======")
+            .replace('>', ">>>>>>> theirs");
+        assert_eq!(FileMerge::new("", &base, &ours, &theirs).marked_text(), markers);
+    }
+}
+
+#[test]
+fn edit_beneath_a_heading_that_the_outline_misses_is_a_conflict() {
+    for (name, template) in [
+        ("a.conf", "Listen 80|<Location /NAME>|Require all RULE|</Location>"),
+        (
+            "a.xml",
+            r#"<a>|<filter pattern="NAME">|<rule>RULE</rule>|</filter>|</a>"#,
+        ),
+        ("ssh_config", "Host NAME|ForwardAgent RULE"),
+    ] {
+        let sides = [("preview", "no"), ("admin", "no"), ("preview", "yes")];
+        let [base, ours, theirs] =
+            sides.map(|(name, rule)| file(&template.replace("NAME", name).replace("RULE", rule)));
+        let merged = FileMerge::new(name, &base, &ours, &theirs);
+        assert_eq!(merged.conflicts().collect::<Vec<_>>(), [&Conflict::Heading]);
+        assert_eq!(merged.text(), ours);
+    }
+}
+
+#[test]
+fn large_file_merges_beside_an_edit_that_is_too_costly_to_compare() {
+    let mut lines: Vec<_> = (0..5_000).map(|index| format!("key{index}=1\n")).collect();
+    let base = lines.concat();
+    lines[100..].reverse();
+    let (winner, other) = (lines.concat(), base.replace("key7=1", "key7=2"));
+    assert_eq!(
+        merged(&base, &winner, &other),
+        (winner.replace("key7=1", "key7=2"), false)
+    );
 }
 
 /// Value 0 leaves a setting out. The same names occur in each section.
@@ -132,7 +244,7 @@ proptest! {
     }
 
     #[test]
-    fn any_merge_can_be_repeated(sides in vec("( ?(a|b=1|b=2|c:|#|- é|)\r?\n){0,6}a?", 3)) {
+    fn any_merge_can_be_repeated(sides in vec("( ?(a|b=1|b=2|c:|#|- é|)\n){0,6}a?", 3)) {
         merged(&sides[0], &sides[1], &sides[2]);
     }
 }

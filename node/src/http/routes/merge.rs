@@ -55,7 +55,7 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
     let [before, live] = [&base, &last].map(|version| version.as_ref()?.value.as_ref());
     let is_current = is_base_known && before.map(ConfigValue::digest) == live.map(ConfigValue::digest);
     let sides = ours.zip(live).filter(|_| !is_current && !is_secret);
-    let merged = sides.and_then(|(ours, live)| crate::merge::merge(before, ours, live));
+    let merged = sides.and_then(|(ours, live)| crate::merge::merge(key, before, ours, live));
     // Only a permanent change can conflict.
     let may_conflict = later.is_some() || !is_base_known;
     let merged = merged.filter(|merged| may_conflict || merged.conflicts.is_empty());
@@ -72,6 +72,10 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
     Ok(MergeView {
         outcome,
         live_version: view.live_head(namespace, key)?.map_or(0, |head| head.number),
+        reason: merged
+            .as_ref()
+            .and_then(|merged| merged.reason.as_ref())
+            .map(ToString::to_string),
         value: merged.and_then(|merged| RawValue::from_string(merged.value.to_json_text()).ok()),
         conflicts,
         diff: DiffView::from_diff(diff(before, live, is_secret), is_secret),

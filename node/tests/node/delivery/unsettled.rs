@@ -4,6 +4,7 @@
 
 mod advice;
 mod backlog;
+mod changed_lines;
 mod comparisons;
 mod deploys;
 mod endings;

@@ -48,11 +48,13 @@ pub(crate) async fn onto_live(
         }
         MergeOutcome::Conflict | MergeOutcome::Unknown => {
             let diff = render_full(&result.diff);
+            let reason = result.reason.map(|reason| format!("conflict: {reason}\n"));
             return Ok(Some(Conflict {
                 description: sanitize_diff(&format!(
-                    "{} was changed by {author}:\n{}\n",
+                    "{} was changed by {author}:\n{}\n{}",
                     key.shown(),
-                    diff.trim_end()
+                    diff.trim_end(),
+                    reason.unwrap_or_default()
                 )),
                 partial: merged,
             }));

@@ -241,12 +241,18 @@ fn join(notes: &[String]) -> Option<String> {
 }
 
 fn describe_conflicts(name: &str, conflicts: &Conflicts) -> Vec<String> {
+    const MAX_QUOTED_FILES: usize = 3;
     let mut notes = Vec::new();
     if !conflicts.replaced.is_empty() {
         let keys = list_keys(&conflicts.replaced);
-        notes.push(format!(
-            "In {keys} of ConfigMap {name}, this deploy replaces lines that were changed through Confman"
-        ));
+        let mut note =
+            format!("In {keys} of ConfigMap {name}, this deploy replaces lines that were changed through Confman");
+        let quoted = conflicts.lost_lines.iter().filter(|lines| !lines.is_empty());
+        let quoted: Vec<_> = quoted.take(MAX_QUOTED_FILES).map(String::as_str).collect();
+        if !quoted.is_empty() {
+            note = format!("{note}: {}", quoted.join("; "));
+        }
+        notes.push(note);
     }
     if !conflicts.kept.is_empty() {
         let keys = list_keys(&conflicts.kept);

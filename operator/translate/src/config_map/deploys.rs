@@ -217,6 +217,8 @@ enum Pods {
 pub struct Conflicts {
     /// The deploy's lines replace them.
     pub replaced: Vec<String>,
+    /// The lines that are lost in each of those keys, quoted. Empty if they are not known.
+    pub lost_lines: Vec<String>,
     /// They are temporary, and stay until they end.
     pub kept: Vec<String>,
 }
@@ -365,20 +367,23 @@ impl Deploys {
             manifest,
         };
         let content = self.outcome(&deploy).content;
-        let conflicts = if update.is_by_hand() {
+        let (replaced, kept): (Vec<String>, Vec<String>) = if update.is_by_hand() {
             let hotfixes = edit_between(&base, &permanent);
             let with_hotfixes = self.known.merge(&hotfixes, &merged.files, Winner::Edit).files;
             let is_overridden =
                 |(key, change): &(String, files::Change)| content.files.get(key) != change.after.as_ref();
-            Conflicts {
-                replaced: edit_between(&merged.files, &with_hotfixes).into_keys().collect(),
-                kept: edit.into_iter().filter(is_overridden).map(|(key, _)| key).collect(),
-            }
+            (
+                edit_between(&merged.files, &with_hotfixes).into_keys().collect(),
+                edit.into_iter().filter(is_overridden).map(|(key, _)| key).collect(),
+            )
         } else {
-            Conflicts {
-                replaced: merged.conflicts,
-                kept: content.conflicts,
-            }
+            (merged.conflicts, content.conflicts)
+        };
+        let describe_loss = |key: &String| self.known.describe_loss(key, [&base, &permanent, &merged.files]);
+        let conflicts = Conflicts {
+            lost_lines: replaced.iter().map(describe_loss).collect(),
+            replaced,
+            kept,
         };
         (deploy, conflicts)
     }

@@ -202,19 +202,19 @@ fn apply(
         .checked_sub(cost)
         .ok_or_else(|| Conflict::without_lines("too many long files to merge at once; promote this key separately"))?;
     if let Some((before, after)) = before.zip(after) {
-        let change = ValueEdit::new(key, before, after);
-        if let Some(merged) = change.apply_to(theirs) {
-            return Ok(Some(merged));
-        }
-        if let Some(text) = change.mark_conflicts(theirs) {
-            return Err(Conflict {
-                message: "the target differs where the request made its change".to_owned(),
-                excerpt: conflicting_lines(&text),
-                text: Some(text),
-            });
+        match ValueEdit::new(key, before, after).apply_to(theirs) {
+            Ok(merged) => return Ok(Some(merged)),
+            Err(Some(file)) => {
+                return Err(Conflict {
+                    message: format!("the target differs where the request made its change: {}", file.reason),
+                    excerpt: conflicting_lines(&file.text),
+                    text: Some(file.text),
+                });
+            }
+            Err(None) => {}
         }
     }
-    let merged = after.and_then(|ours| merge(before, ours, theirs));
+    let merged = after.and_then(|ours| merge(key, before, ours, theirs));
     let members = merged.map(|merged| merged.conflicts.join(", ")).unwrap_or_default();
     Err(if members.is_empty() {
         whole("the target has another value than the one that the request replaced")

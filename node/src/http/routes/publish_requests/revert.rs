@@ -144,18 +144,20 @@ impl Refusal {
             Self::Explained(detail) => return conflict(detail),
             Self::Conflicts(files) | Self::Overwritten(files) => files,
         };
-        let mut conflicts = Vec::new();
+        let (mut conflicts, mut reasons) = (Vec::new(), Vec::new());
         for file in files {
             if file.fate == Fate::Dropped {
                 continue;
             }
-            let Some(text) = ValueEdit::new(&file.key, &file.after, &file.before).mark_conflicts(&file.current) else {
+            let Some(marked) = ValueEdit::new(&file.key, &file.before, &file.after).mark_revert_in(&file.current)
+            else {
                 return conflict(describe_unmergeable(&file.key, name));
             };
+            reasons.push(format!("{} ({})", file.key, marked.reason));
             conflicts.push(ConflictedFile {
                 key: file.key,
                 expected_version: file.last_version,
-                text,
+                text: marked.text,
             });
         }
         if conflicts.is_empty() {
@@ -163,10 +165,9 @@ impl Refusal {
                 "the lines of publish request {name} have been reverted already"
             ));
         }
-        let keys: Vec<_> = conflicts.iter().map(|file| file.key.as_str()).collect();
         let detail = format!(
             "later changes of {} conflict with reverting publish request {name}; to choose the lines, run `revert` with --resolve",
-            keys.join(", ")
+            reasons.join(", ")
         );
         Problem {
             conflicts,
@@ -362,8 +363,7 @@ impl Planner<'_, '_, '_> {
         if self.namespace != source && fate != Fate::Kept {
             return Ok(Reverted::NothingLeft);
         }
-        // A request that changed only the layout has no places.
-        if (fate != Fate::Dropped || edits.is_empty())
+        if fate != Fate::Dropped
             && let Some(before) = &before
             && let Some(merged) = ValueEdit::new(key, before, after).take_out_of(&current)
             && merged != current

@@ -145,7 +145,7 @@ fn diff_key(
         Some(old) if old_layer.original == new_layer.original => old.value.cloned(),
         Some(old) if !is_secret => {
             let sides = old.value.zip(new_base.as_ref());
-            let merged = sides.and_then(|(ours, theirs)| merge::merge(old_base.as_ref(), ours, theirs));
+            let merged = sides.and_then(|(ours, theirs)| merge::merge(key, old_base.as_ref(), ours, theirs));
             let merged = merged.filter(|it| it.conflicts.is_empty());
             merged.map(|it| it.value).or_else(|| new_base.clone())
         }

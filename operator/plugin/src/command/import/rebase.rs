@@ -5,7 +5,7 @@ use confman_api::ids::ConfigKey;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::Projection;
 use confman_formats::ImportResult;
-use confman_formats::merge::merge_lines;
+use confman_formats::merge::{describe_lost_lines, merge_for_winner};
 use confman_formats::write::to_flat_text;
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -44,14 +44,8 @@ pub(super) fn merge_edit(
             current.clone_from(shared.unwrap_or(deployed));
         }
         if let Some(base) = adoption::last_deployed(stored, file) {
-            let merged = merge_lines(&base, deployed, &current);
-            if merged.has_conflicts {
-                warn(
-                    &key,
-                    "the deploy conflicts with lines that were changed in Confman, and replaces them",
-                );
-            }
-            entry.value = to_value(&key, &merged.text)?;
+            let loss = "the deploy conflicts with lines that were changed in Confman, and replaces them";
+            entry.value = merge(&key, [&base, deployed, &current], loss)?;
         } else if current != *deployed {
             warn(
                 &key,
@@ -80,14 +74,9 @@ pub(super) async fn remove_temporary(view: &EffectiveView, imported: &mut Import
             && entry.value.value_type() == ValueType::String
             && let Some(switched) = text_of(&live, &key)
         {
-            let merged = merge_lines(&switched, &text_of(view, &key).unwrap_or_default(), &present);
-            if merged.has_conflicts {
-                warn(
-                    &key,
-                    "lines of the deploy that conflict with the temporary change are left out",
-                );
-            }
-            entry.value = to_value(&key, &merged.text)?;
+            let permanent = text_of(view, &key).unwrap_or_default();
+            let loss = "lines of the deploy that conflict with the temporary change are left out";
+            entry.value = merge(&key, [&switched, &permanent, &present], loss)?;
         }
         imported.entries.insert(key, entry);
     }
@@ -107,8 +96,21 @@ fn text_of(view: &EffectiveView, key: &ConfigKey) -> Option<String> {
     (!matches!(value.value_type(), ValueType::Binary | ValueType::SecretRef)).then(|| to_flat_text(&value))
 }
 
-fn to_value(key: &ConfigKey, text: &str) -> Result<ConfigValue, Failure> {
-    ConfigValue::from_text(text).map_err(|error| {
+/// Warns with `loss` and the lines if `other` has lost any.
+fn merge(key: &ConfigKey, [base, winner, other]: [&str; 3], loss: &str) -> Result<ConfigValue, Failure> {
+    let merged = merge_for_winner(key.as_str(), base, winner, other);
+    if merged.has_conflicts {
+        let lines = describe_lost_lines(base, other, &merged.text);
+        warn(
+            key,
+            &if lines.is_empty() {
+                loss.to_owned()
+            } else {
+                format!("{loss}: {lines}")
+            },
+        );
+    }
+    ConfigValue::from_text(&merged.text).map_err(|error| {
         FailureKind::Usage.with_message(format!(
             "cannot merge {}: {error}.\nSubmit the whole file instead",
             key.shown()

@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::deploy::FileContent;
 use confman_api::digest::Digest;
-use confman_formats::merge::{diff_lines, merge_lines};
+use confman_formats::merge::{describe_lost_lines, diff_lines, merge_for_winner};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
@@ -204,7 +204,7 @@ impl KnownFiles {
             conflicts: Vec::new(),
         };
         for (key, change) in edit {
-            let (file, is_conflict) = self.merge_file(change, target.get(key), winner);
+            let (file, is_conflict) = self.merge_file(key, change, target.get(key), winner);
             if file.iter().all(|id| self.0.contains_key(id)) {
                 set_file(&mut merged.files, key, file.as_ref());
             }
@@ -213,8 +213,20 @@ impl KnownFiles {
         merged
     }
 
+    /// Quotes the lines of `key` that `loser` has changed since `base`, and that `merged` lacks.
+    pub(super) fn describe_loss(&self, key: &str, [base, loser, merged]: [&Files; 3]) -> String {
+        let [base, loser, merged] = [base, loser, merged].map(|files| self.text(files.get(key)).unwrap_or_default());
+        describe_lost_lines(base, loser, merged)
+    }
+
     /// Returns the merged file, and whether there was a conflict.
-    fn merge_file(&mut self, change: &Change, target: Option<&FileId>, winner: Winner) -> (Option<FileId>, bool) {
+    fn merge_file(
+        &mut self,
+        key: &str,
+        change: &Change,
+        target: Option<&FileId>,
+        winner: Winner,
+    ) -> (Option<FileId>, bool) {
         let (before, after) = (change.before.as_ref(), change.after.as_ref());
         if target == before || target == after {
             return (after.cloned(), false);
@@ -227,7 +239,7 @@ impl KnownFiles {
         else {
             return (winning.cloned(), true);
         };
-        let merged = merge_lines(base, winning_text, losing_text);
+        let merged = merge_for_winner(key, base, winning_text, losing_text);
         (
             Some(self.add_file(FileContent::Text(merged.text))),
             merged.has_conflicts,

@@ -185,6 +185,10 @@ impl Document {
         }
     }
 
+    pub(super) fn has_layout_of(&self, other: &Self) -> bool {
+        self.indent == other.indent && self.comments == other.comments
+    }
+
     pub(super) fn move_first_block_to_end(&mut self) {
         self.blocks.rotate_left(1);
     }

@@ -90,7 +90,7 @@ impl Story {
     fn check_review(&self, shown: &Value) {
         let (good, bad, later) = (&self.good.settings, &self.bad.settings, &self.later.settings);
         let (harmed, changed) = (differences(good, bad), differences(good, later));
-        // An aborted setting that is gone, and turns up in another block, may warn or not.
+        // An aborted setting that is gone, and turns up in another block, may warn or not. So may an aborted layout.
         let has_moved = |from: &String| {
             let is_same =
                 |to: &String| to.rsplit('.').next() == from.rsplit('.').next() && later.get(to) == bad.get(from);
@@ -98,7 +98,7 @@ impl Story {
         };
         if !harmed.is_disjoint(&changed) {
             assert_warns(shown, "FailedBefore");
-        } else if !harmed.iter().any(has_moved) {
+        } else if !harmed.iter().any(has_moved) && self.bad.has_layout_of(&self.good) {
             assert!(!warnings(shown).contains(&"FailedBefore"), "a false warning: {shown}");
         }
         let entries = &shown["review"]["diff"]["entries"];

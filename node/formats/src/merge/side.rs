@@ -1,0 +1,80 @@
+//! One version of a file in a merge, and its edits.
+
+use std::ops::Range;
+
+use confman_core::places::{LineKey, Settings};
+
+use super::diff::split_lines;
+use super::hunks::{Hunk, diff_lines};
+
+pub(super) struct Side<'t> {
+    pub(super) lines: Vec<&'t str>,
+    pub(super) settings: Settings,
+}
+
+impl<'t> Side<'t> {
+    pub(super) fn read(file_name: &str, text: &'t str) -> Self {
+        Self {
+            lines: split_lines(text),
+            settings: Settings::of(file_name, text),
+        }
+    }
+
+    pub(super) fn keys(&self, lines: Range<usize>) -> Vec<LineKey> {
+        let key = |index: usize| self.settings.key_of_line(index + 1, self.lines[index]);
+        lines.map(key).collect()
+    }
+
+    /// Splits the edits within `whole` as finely as possible, by pairing the lines of each setting with those in `base`.
+    pub(super) fn split_edits(&self, base: &Self, whole: &Hunk) -> Vec<Hunk> {
+        let keys = [base.keys(whole.old.clone()), self.keys(whole.new.clone())];
+        let [old, new] = keys
+            .each_ref()
+            .map(|side| side.iter().map(|key| key.text.as_str()).collect::<Vec<_>>());
+        let end = Hunk {
+            old: old.len()..old.len(),
+            new: new.len()..new.len(),
+        };
+        let (mut edits, mut next) = (Vec::new(), (0, 0));
+        for hunk in diff_lines(&old, &new).into_iter().chain([end]) {
+            edits.extend(line_by_line(next.0..hunk.old.start, next.1));
+            next = (hunk.old.end, hunk.new.end);
+            let has_no_block = keys[0][hunk.old.clone()]
+                .iter()
+                .all(|key| key.has_place && !key.opens_block);
+            if hunk.old.len() == hunk.new.len() {
+                edits.extend(line_by_line(hunk.old, hunk.new.start));
+            } else if hunk.new.is_empty() && has_no_block {
+                edits.extend(hunk.old.map(|line| Hunk {
+                    old: line..line + 1,
+                    new: hunk.new.clone(),
+                }));
+            } else {
+                edits.push(hunk);
+            }
+        }
+        let edits = edits
+            .into_iter()
+            .map(|edit| edit.shifted(whole.old.start, whole.new.start));
+        edits
+            .filter(|edit| base.lines[edit.old.clone()] != self.lines[edit.new.clone()])
+            .collect()
+    }
+
+    /// Returns whether a line can be a heading that the outline misses: an opening tag, or words such as `Host db` in a
+    /// file without indentation.
+    pub(super) fn may_be_heading(&self, index: usize) -> bool {
+        let line = self.lines[index].trim_end();
+        if line.trim_start().starts_with('<') {
+            return !line.contains("</") && !line.ends_with("/>");
+        }
+        line.starts_with(char::is_alphabetic) && line.contains([' ', '\t']) && !line.contains(['=', ':', ';', '{'])
+    }
+}
+
+fn line_by_line(old: Range<usize>, new_start: usize) -> impl Iterator<Item = Hunk> {
+    old.zip(new_start..).map(|(old, new)| Hunk {
+        old: old..old + 1,
+        new: new..new + 1,
+    })
+}
