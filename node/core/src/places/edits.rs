@@ -184,29 +184,41 @@ impl Edits {
             fates.push(fate::of_order(&was.order, &became.order, &is.order).map_or(found, |order| order.max(found)));
         }
         if later.rules == Rules::Current {
-            self.join_fates_of_new_items(&mut fates);
+            self.join_fates_of_new_blocks(&mut fates, later);
         }
         fates
     }
 
-    /// An unnamed item or block that the change added is one value, as in a list of words. Editing any of it may be the fix.
-    fn join_fates_of_new_items(&self, fates: &mut [Fate]) {
-        let items: Vec<_> = self.places.iter().map(|place| self.new_item_around(place)).collect();
-        let mut lowest = BTreeMap::new();
-        for (item, fate) in items.iter().zip(fates.iter()) {
-            let known = lowest.entry(item).or_insert(*fate);
-            *known = (*fate).min(*known);
-        }
-        for (item, fate) in items.iter().zip(fates) {
-            if item.is_some() && lowest[item] != Fate::Kept {
-                *fate = Fate::Edited.min(*fate);
+    /// Judges the settings of each block that the change added by one another.
+    fn join_fates_of_new_blocks(&self, fates: &mut [Fate], later: &Outline) {
+        let (mut by_block, mut by_numbered_block) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+        for (index, place) in self.places.iter().enumerate() {
+            let outwards = std::iter::successors(Some(place), |it| it.parent());
+            let new_blocks: Vec<_> = outwards.take_while(|it| !self.before.has(it)).collect();
+            if let Some(block) = new_blocks.last() {
+                by_block.entry(*block).or_default().push(index);
+            }
+            if let Some(block) = new_blocks.iter().rfind(|it| self.after.at(it).is_numbered) {
+                by_numbered_block.entry(*block).or_default().push(index);
             }
         }
-    }
-
-    fn new_item_around<'p>(&self, place: &'p Place) -> Option<&'p Place> {
-        let new_blocks = std::iter::successors(Some(place), |it| it.parent()).take_while(|it| !self.before.has(it));
-        new_blocks.filter(|it| self.after.at(it).is_numbered).last()
+        // If the block is gone with most of its settings, the others have not moved: they are common in this file.
+        for (block, indexes) in by_block {
+            let dropped = indexes.iter().filter(|index| fates[**index] == Fate::Dropped).count();
+            if !later.has(block) && 2 * dropped > indexes.len() {
+                for index in indexes {
+                    fates[index] = Fate::Dropped;
+                }
+            }
+        }
+        // An item without a name is one value, as in a list of words. Editing any of it may be the fix.
+        for indexes in by_numbered_block.into_values() {
+            if indexes.iter().any(|index| fates[*index] != Fate::Kept) {
+                for index in indexes {
+                    fates[index] = fates[index].min(Fate::Edited);
+                }
+            }
+        }
     }
 
     /// A version that corrects only the layout of the change's own lines, such as a missing brace, may be the fix.

@@ -13,6 +13,8 @@ pub(super) struct Line {
     /// Without the whitespace around it.
     pub(super) trimmed: PathId,
     is_blank: bool,
+    /// How many brackets it opens, and how many it closes.
+    brackets: [usize; 2],
 }
 
 /// A text that ends in a newline has a blank line after it.
@@ -21,6 +23,7 @@ pub(super) fn read_lines(text: &str) -> Vec<Line> {
         exact: PathId::ROOT.join(text),
         trimmed: PathId::ROOT.join(text.trim()),
         is_blank: text.trim().is_empty(),
+        brackets: [['{', '['], ['}', ']']].map(|brackets| text.matches(brackets).count()),
     };
     text.split('\n').map(line).collect()
 }
@@ -46,15 +49,21 @@ pub(super) fn keeps(sides: [&[Line]; 3]) -> bool {
     changed.extend(count_pairs(sides).into_values());
     changed.retain(|[was, became, _]| was != became);
     let has_new_text = changed.iter().any(|&[was, _, is]| was == 0 && is > 0);
-    has_new_text || (!changed.is_empty() && changed.iter().all(|[_, became, is]| is == became))
+    // A new block can make up for the lines of a missing bracket, but not for the balance.
+    let [was, became, is] = sides.map(bracket_balance);
+    let is_unbalanced = was == 0 && became != 0 && is == became;
+    has_new_text || is_unbalanced || (!changed.is_empty() && changed.iter().all(|[_, became, is]| is == became))
 }
 
-/// Returns whether the last of `sides` corrects lines of the change, and not more lines than that has.
+/// Returns whether the last of `sides` corrects only lines of the change, or adds a few beside them.
 pub(super) fn corrects(sides: [&[Line]; 3]) -> bool {
     let filled = sides.map(|side| side.iter().copied().filter(|line| !line.is_blank).collect::<Vec<_>>());
     let sides = filled.each_ref().map(Vec::as_slice);
     let (mut changed, mut corrected) = (0, 0);
     for [was, became, is] in count_lines(sides).into_values() {
+        if is < was.min(became) {
+            return false;
+        }
         changed += was.abs_diff(became);
         corrected += became.abs_diff(is);
     }
@@ -68,6 +77,11 @@ pub(super) fn restores_whitespace(sides: [&[Line]; 3]) -> bool {
     let [before, after, _] = sides.map(|side| side.iter().map(|line| line.trimmed));
     let is_restored = |[was, became, is]: Counts| was == became || is == was;
     before.eq(after) && count_lines(sides).into_values().all(is_restored) && !keeps(sides)
+}
+
+fn bracket_balance(lines: &[Line]) -> usize {
+    let [opened, closed] = [0, 1].map(|kind| lines.iter().map(|line| line.brackets[kind]).sum::<usize>());
+    opened.wrapping_sub(closed)
 }
 
 /// A blank line says nothing without its neighbours.

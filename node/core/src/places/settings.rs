@@ -33,6 +33,7 @@ struct LineRole {
     path: Option<PathId>,
     has_name: bool,
     opens_block: bool,
+    opens_item: bool,
 }
 
 /// Tells a line from the other lines of its file, and is the same for each value of one setting.
@@ -42,6 +43,8 @@ pub struct LineKey {
     /// False for a comment, a blank line and a closing bracket.
     pub has_place: bool,
     pub opens_block: bool,
+    /// True if it opens a block that can be repeated, so that the next lines can have the keys of another block's.
+    pub opens_item: bool,
 }
 
 /// What the base, our side, their side and the merged text have at one path.
@@ -64,6 +67,7 @@ impl Settings {
             }
             let role = by_line.entry(line).or_default();
             role.opens_block |= node.has_children;
+            role.opens_item |= node.has_children && !matches!(node.label, Label::Member(_));
             if !role.has_name {
                 (role.path, role.has_name) = (Some(path), !matches!(node.label, Label::Item));
             }
@@ -84,6 +88,7 @@ impl Settings {
             text: format!("{path:?}{}", if is_named { "" } else { line.trim() }),
             has_place: path.is_some(),
             opens_block: role.is_some_and(|role| role.opens_block),
+            opens_item: role.is_some_and(|role| role.opens_item),
         }
     }
 

@@ -168,6 +168,18 @@ fn items_and_blocks_are_followed_past_an_insertion() {
 }
 
 #[test]
+fn common_setting_of_another_new_item_is_no_remainder() {
+    let rule = |name: &str| format!("- name: {name}\n  query: {name}\n  severity: warning\n");
+    let [before, added, other] = [rule("a"), rule("a") + &rule("b"), rule("a") + &rule("c")];
+    check(
+        "a.yml",
+        [&before, &added],
+        &["[b].name", "[b].query", "[b].severity"],
+        &[(&other, Dropped)],
+    );
+}
+
+#[test]
 fn every_format_has_places() {
     for (name, template, place) in [
         ("a", r#"{"db":{"pool":VALUE,"x":"a,b"}}"#, "db.pool"),
@@ -224,6 +236,23 @@ fn lines_that_no_place_explains_are_the_edit() {
         let edits = Edits::between(&key(name), Some(&text(&file(1, good))), Some(&text(&file(2, bad))));
         assert_eq!(edits.fate_in(Some(&text(&file(1, bad)))), Edited, "{bad}");
     }
+}
+
+#[test]
+fn unrelated_lines_do_not_hide_an_edit() {
+    let [good, bad] = ["a {\n  b {\n  }\n}\n", "a {\n  b {\n  }\n"];
+    check(
+        "a.conf",
+        [good, bad],
+        &[LAYOUT],
+        &[(&format!("{bad}c {{\n  d {{\n  }}\n}}"), Kept)],
+    );
+    check(
+        "a.yml",
+        ["url: x\nn: 1", "url: x\nn: 2"],
+        &["n"],
+        &[("url: \"x\"\nn: 2", Kept)],
+    );
 }
 
 #[test]
