@@ -52,9 +52,10 @@ pub(super) fn find_conflicts(
         attempts: (MAX_CHECKED_BYTES / (texts[0].len() + texts[1].len() + 1)).clamp(MIN_ATTEMPTS, MAX_ATTEMPTS),
     };
     let indexes = 0..replacements.len();
-    let candidates: Vec<_> = indexes
+    let mut candidates: Vec<_> = indexes
         .filter(|index| replacements[*index].conflict.is_none())
         .collect();
+    candidates.sort_by_key(|index| replacements[*index].is_suspect);
     check.accept(&candidates, replacements);
     check.add_unmerged(replacements);
 }
@@ -69,7 +70,7 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    /// Accepts the `candidates` together, or else each half on its own.
+    /// Accepts the `candidates` together, or else in two parts. The suspects among them come last.
     fn accept(&mut self, candidates: &[usize], replacements: &mut [Replacement]) {
         if candidates.is_empty() || self.attempts == 0 {
             return;
@@ -86,7 +87,9 @@ impl Check<'_> {
                 self.accept(candidates, replacements);
             }
         } else {
-            let (first, second) = candidates.split_at(candidates.len() / 2);
+            let unsuspected = candidates.partition_point(|index| !replacements[*index].is_suspect);
+            let is_mixed = (1..candidates.len()).contains(&unsuspected);
+            let (first, second) = candidates.split_at(if is_mixed { unsuspected } else { candidates.len() / 2 });
             self.accept(first, replacements);
             self.accept(second, replacements);
         }

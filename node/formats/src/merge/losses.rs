@@ -30,7 +30,12 @@ pub fn describe_lost_lines(base: &str, loser: &str, merged: &str) -> String {
 /// from the first may not show them.
 pub(super) fn has_all_edits(versions: [&[&str]; 3]) -> bool {
     let comparison = Comparison::new(versions);
-    comparison.is_shortest_way() || (!comparison.moves_lines() && comparison.losses().is_empty())
+    let edits_removed_line = comparison
+        .later_edits
+        .iter()
+        .any(|hunk| !comparison.edits_of_removed(hunk).is_empty());
+    let has_no_loss = || !comparison.moves_lines() && comparison.losses().is_empty();
+    !edits_removed_line && (comparison.is_shortest_way() || has_no_loss())
 }
 
 enum Loss {
@@ -70,14 +75,43 @@ impl<'c, 't> Comparison<'c, 't> {
         for hunk in &self.later_edits {
             let gone: Vec<_> = hunk.old.clone().filter(|position| added.contains(position)).collect();
             if gone.is_empty() {
-                let back = self.later[hunk.new.clone()]
-                    .iter()
-                    .filter(|line| self.removed.contains(*line));
-                losses.extend(back.map(|line| (Loss::Removal, *line)));
+                let mut back = self.edits_of_removed(hunk);
+                if back.is_empty() {
+                    back.extend(
+                        self.later[hunk.new.clone()]
+                            .iter()
+                            .filter(|line| self.removed.contains(*line)),
+                    );
+                }
+                losses.extend(back.into_iter().map(|line| (Loss::Removal, line)));
             }
             losses.extend(gone.into_iter().map(|position| (Loss::Addition, self.edited[position])));
         }
         losses
+    }
+
+    /// Lists the removed lines in whose position the `later` edit writes a line with the same first word.
+    fn edits_of_removed(&self, later: &Hunk) -> Vec<&'t str> {
+        let first_word = |line: &'t str| {
+            line.trim()
+                .split([' ', '\t', '=', ':'])
+                .next()
+                .filter(|it| !it.is_empty())
+        };
+        let words: BTreeSet<_> = self.later[later.new.clone()]
+            .iter()
+            .copied()
+            .filter_map(first_word)
+            .collect();
+        let from = self.edits.partition_point(|edit| edit.new.end < later.old.start);
+        let touched = self.edits[from..]
+            .iter()
+            .take_while(|edit| edit.new.start <= later.old.end);
+        let removals = touched.filter(|edit| edit.new.is_empty());
+        let lines = removals.flat_map(|edit| &self.base[edit.old.clone()]).copied();
+        lines
+            .filter(|line| first_word(line).is_some_and(|word| words.contains(word)))
+            .collect()
     }
 
     /// A diff can show the undoing of a move as a move of other lines.

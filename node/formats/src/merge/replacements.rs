@@ -27,6 +27,8 @@ pub(super) struct Replacement {
     pub(super) alternative: Option<String>,
     /// What the base has there.
     pub(super) original: String,
+    /// True if our side has changed its surroundings. If a merge fails its check, the others are tried first.
+    pub(super) is_suspect: bool,
     /// If set, our lines stay.
     pub(super) conflict: Option<Conflict>,
 }
@@ -86,11 +88,12 @@ fn group(
     let mut groups: Vec<(Range<usize>, Vec<Edit>)> = Vec::new();
     for edit in edits {
         let old = edit.hunk.old.clone();
-        let touches = |other: &Edit| other.side != edit.side && other.hunk.old.end == old.start;
+        let continues = |earlier: &[Edit]| {
+            let upper = earlier.iter().rfind(|other| other.side != edit.side);
+            upper.is_some_and(|upper| upper.hunk.old.end == old.start && are_entangled(upper, &edit))
+        };
         match groups.last_mut() {
-            Some((span, earlier))
-                if old.start < span.end || earlier.iter().any(|it| touches(it) && are_entangled(it, &edit)) =>
-            {
+            Some((span, earlier)) if old.start < span.end || continues(earlier) => {
                 span.end = span.end.max(old.end);
                 earlier.push(edit);
             }
@@ -163,6 +166,7 @@ impl<'t> Finder<'_, 't> {
             lines: region.spans[OURS].new.clone(),
             text: theirs.concat(),
             original: base.concat(),
+            is_suspect: self.is_renamed(region),
             ..Replacement::default()
         };
         if ours == base || (keeps_both && extends(theirs, ours, base)) {
@@ -180,16 +184,27 @@ impl<'t> Finder<'_, 't> {
         Some(replacement)
     }
 
-    /// Returns the lines that their side adds, without the settings that ours adds too.
+    /// Returns the lines that their side adds, without the settings and sections that ours adds too. Items stay whole.
     fn their_other_settings(&self, region: &Region) -> String {
-        let [ours, theirs] = [OURS, THEIRS].map(|side| self.sides[side].keys(region.spans[side].new.clone()));
-        let settings = ours.into_iter().filter(|key| key.has_place && !key.opens_block);
-        let taken: BTreeSet<_> = settings.map(|key| key.text).collect();
-        let lines = self.lines(THEIRS, region).iter().zip(theirs);
-        lines
-            .filter(|(_, key)| !taken.contains(&key.text))
-            .map(|(line, _)| *line)
-            .collect()
+        let [ours, theirs] = [OURS, THEIRS].map(|side| {
+            let keys = self.sides[side].keys(region.spans[side].new.clone()).into_iter();
+            keys.take_while(|key| !key.opens_item).collect::<Vec<_>>()
+        });
+        let taken: BTreeSet<_> = ours.iter().filter(|key| key.has_place).map(|key| &key.text).collect();
+        let mut added = String::new();
+        for (index, line) in self.lines(THEIRS, region).iter().enumerate() {
+            if theirs.get(index).is_none_or(|key| !taken.contains(&key.text)) {
+                added.push_str(line);
+            }
+        }
+        added
+    }
+
+    /// Returns whether our side has other places than the base in `region`, or in the line above it.
+    fn is_renamed(&self, region: &Region) -> bool {
+        let Hunk { old, new } = &region.spans[OURS];
+        let with_line_above = |lines: &Range<usize>| lines.start.saturating_sub(1)..lines.end;
+        self.base.keys(with_line_above(old)) != self.sides[OURS].keys(with_line_above(new))
     }
 
     fn is_one_setting(&self, region: &Region) -> bool {
@@ -203,5 +218,7 @@ impl<'t> Finder<'_, 't> {
 fn extends(longer: &[&str], shorter: &[&str], base: &[&str]) -> bool {
     let replaced: BTreeSet<_> = base.iter().collect();
     let whole_lines = |lines: &[&str]| format!("\n{}", lines.concat());
-    whole_lines(longer).contains(&whole_lines(shorter)) && !longer.iter().any(|line| replaced.contains(line))
+    !shorter.is_empty()
+        && whole_lines(longer).contains(&whole_lines(shorter))
+        && !longer.iter().any(|line| replaced.contains(line))
 }

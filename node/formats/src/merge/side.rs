@@ -61,14 +61,11 @@ impl<'t> Side<'t> {
             .collect()
     }
 
-    /// Returns whether a line can be a heading that the outline misses: an opening tag, or words such as `Host db` in a
-    /// file without indentation.
+    /// Returns whether a line can be a heading that the outline misses: an opening tag, or a section of OpenSSH.
     pub(super) fn may_be_heading(&self, index: usize) -> bool {
-        let line = self.lines[index].trim_end();
-        if line.trim_start().starts_with('<') {
-            return !line.contains("</") && !line.ends_with("/>");
-        }
-        line.starts_with(char::is_alphabetic) && line.contains([' ', '\t']) && !line.contains(['=', ':', ';', '{'])
+        let line = self.lines[index].trim();
+        let is_opening_tag = line.starts_with('<') && !line.contains("</") && !line.ends_with("/>");
+        is_opening_tag || line.starts_with("Host ") || line.starts_with("Match ")
     }
 }
 

@@ -48,6 +48,29 @@ fn neighbouring_and_identical_edits_merge() {
         ["x", "x|a {| on|}", "x|b {| on|}", "x|a {| on|}|b {| on|}"],
     ];
     assert_merges(&cases, false);
+    let cases = [
+        [
+            "s {| n 0;|}",
+            "s {| n 0;|}|s {| n 1;| deny;|}",
+            "s {| n 0;|}|s {| n 2;| deny;|}",
+            "s {| n 0;|}|s {| n 1;| deny;|}|s {| n 2;| deny;|}",
+        ],
+        [
+            "a:",
+            "a:|- k: x|  n: 1|  m: 0",
+            "a:|- k: y|  n: 2|  m: 0",
+            "a:|- k: x|  n: 1|  m: 0|- k: y|  n: 2|  m: 0",
+        ],
+        ["a: 1", "a: 1|m:| h: 1", "a: 1|m:| p: 2", "a: 1|m:| h: 1| p: 2"],
+        ["[a]|x=1", "[a]|x=1|[m]|h=1", "[a]|x=1|[m]|p=2", "[a]|x=1|[m]|h=1|p=2"],
+        [
+            "size 1|policy a",
+            "size 2|policy a",
+            "size 1|policy b",
+            "size 2|policy b",
+        ],
+    ];
+    assert_merges(&cases, false);
 }
 
 #[test]
@@ -58,6 +81,8 @@ fn only_conflicting_lines_take_the_winners_side() {
         ["a=1|b=1|c=1", "a=1|b=0|c=1", "a=2|x=2|b=2|c=2", "a=2|x=2|b=0|c=2"],
         ["a=1|b=1|c=1|d", "a=1|b=0|c=1|d", "d", "b=0|d"],
         ["a=1|b=1", "a=1", "a=2|b=2", "a=2"],
+        ["ip a|ip b|ip c", "ip a|ip c", "ip a|ip b 5|ip c", "ip a|ip c"],
+        ["ip a|ip b|ip c", "ip a|ip b 5|ip c", "ip a|ip c", "ip a|ip b 5|ip c"],
         ["a=1", "a=1|x=1", "a=1|x=2|y=2", "a=1|x=1|y=2"],
         ["a 1|b 1", "x 1|a 1|b 1", "a 1|b 2|x 2", "x 1|a 1|b 2"],
         ["a {| x 1|}|b=1", "a {| x 0|}|b=1", "b=2", "a {| x 0|}|b=2"],
@@ -203,6 +228,17 @@ fn large_file_merges_beside_an_edit_that_is_too_costly_to_compare() {
         merged(&base, &winner, &other),
         (winner.replace("key7=1", "key7=2"), false)
     );
+}
+
+#[test]
+fn many_misplaced_edits_do_not_cost_the_others() {
+    let file = |name: &str, value: u8| {
+        let sections =
+            (0..400).map(|index| format!("{name}{index}:\n  a: 1\n  n: {value}\nkept{index}:\n  a: 1\n  n: {value}\n"));
+        sections.collect::<Vec<_>>().concat()
+    };
+    let result = merge_for_winner("a.yml", &file("old", 1), &file("new", 1), &file("old", 2));
+    assert_eq!(result.text.matches("n: 2").count(), 400);
 }
 
 /// Value 0 leaves a setting out. The same names occur in each section.
