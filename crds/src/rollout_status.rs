@@ -437,7 +437,7 @@ pub struct SparedPods {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GoodContent {
-    /// Digest of the content; empty if an earlier operator release did not retain the content.
+    /// Digest of the content; empty if the content was not retained.
     pub digest: String,
     /// Log index of the content.
     pub revision: i64,

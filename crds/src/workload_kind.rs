@@ -13,7 +13,7 @@ pub enum WorkloadKind {
     StatefulSet,
     /// A `DaemonSet`.
     DaemonSet,
-    /// A `Rollout` of Argo Rollouts. Clients before 0.6.0 cannot read this spelling; see `argoRollout`.
+    /// A `Rollout` of Argo Rollouts. Prefer `argoRollout`, which every client can read.
     Rollout,
 }
 

@@ -1791,7 +1791,7 @@ spec:
                       nullable: true
                       properties:
                         digest:
-                          description: Digest of the content; empty if an earlier operator release did not retain the content.
+                          description: Digest of the content; empty if the content was not retained.
                           type: string
                         revision:
                           description: Log index of the content.

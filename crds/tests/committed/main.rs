@@ -83,7 +83,7 @@ fn committed_json_schemas_match_types() {
 
 #[test]
 fn committed_reference_describes_every_field() -> std::fmt::Result {
-    let (mut contents, mut sections) = (Vec::new(), String::new());
+    let (mut contents, mut sections, mut described) = (Vec::new(), String::new(), Described::default());
     for crd in confman_crds::manifest::generate_crds().expect("the CRDs") {
         let kind = &crd.spec.names.kind;
         let version = serde_json::to_value(&crd.spec.versions[0]).expect("a version is JSON");
@@ -97,7 +97,8 @@ fn committed_reference_describes_every_field() -> std::fmt::Result {
         for part in ["spec", "status"] {
             write!(sections, "\n### {kind} {part}\n\n")?;
             sections += "| Field | Type | Default | Description |\n|---|---|---|---|\n";
-            write_fields(&mut sections, "", &schema["properties"][part])?;
+            described.section = format!("[{kind} {part}](#{}-{part})", kind.to_lowercase());
+            write_fields(&mut sections, "", &schema["properties"][part], &mut described)?;
         }
     }
     let page = format!(
@@ -108,7 +109,27 @@ fn committed_reference_describes_every_field() -> std::fmt::Result {
     Ok(())
 }
 
-fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Result {
+/// The objects whose fields the page has listed, so that it lists them once.
+#[derive(Default)]
+struct Described {
+    section: String,
+    objects: Vec<(Value, String)>,
+}
+
+impl Described {
+    /// Returns where the fields of `field` are listed, or else notes that they follow.
+    fn find_or_add(&mut self, path: &str, field: &Value) -> Option<String> {
+        let fields = field.get("items").unwrap_or(field).get("properties")?;
+        if let Some((_, first)) = self.objects.iter().find(|(known, _)| known == fields) {
+            return Some(first.clone());
+        }
+        self.objects
+            .push((fields.clone(), format!("`{path}` in {}", self.section)));
+        None
+    }
+}
+
+fn write_fields(page: &mut String, prefix: &str, object: &Value, described: &mut Described) -> std::fmt::Result {
     for (name, field) in object["properties"].as_object().into_iter().flatten() {
         let path = format!("{prefix}{name}");
         if REFUSED_FIELDS.contains(&path.as_str()) {
@@ -141,10 +162,16 @@ fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Re
         );
         let kubernetes_type = KUBERNETES_TYPES.iter().find(|(field, _)| field == name);
         let kind = kubernetes_type.map_or_else(|| describe_type(field), |(_, kind)| (*kind).to_owned());
-        writeln!(page, "| `{path}` | {kind} | {default} | {description} |")?;
-        if kubernetes_type.is_none() {
-            write_fields(page, &format!("{path}."), field)?;
-            write_fields(page, &format!("{path}[]."), &field["items"])?;
+        let earlier = kubernetes_type.map_or_else(|| described.find_or_add(&path, field), |_| None);
+        let reference = earlier.as_ref().map(|first| format!(" Same fields as {first}."));
+        writeln!(
+            page,
+            "| `{path}` | {kind} | {default} | {description}{} |",
+            reference.unwrap_or_default()
+        )?;
+        if kubernetes_type.is_none() && earlier.is_none() {
+            write_fields(page, &format!("{path}."), field, described)?;
+            write_fields(page, &format!("{path}[]."), &field["items"], described)?;
         }
     }
     Ok(())

@@ -1,6 +1,7 @@
 //! Checks that the generated reference pages are current. With `CONFMAN_WRITE_GENERATED=1` (`make generate`), rewrites
 //! them.
 
+use std::cmp::Reverse;
 use std::fmt::Write as _;
 use std::process::Command;
 
@@ -82,6 +83,10 @@ fn committed_http_api_page_matches_openapi() -> anyhow::Result<()> {
     let description: Value = serde_json::from_str(&openapi::render_document())?;
     let paths = description["paths"].as_object().context("a description has paths")?;
     let mut page = format!("{HTTP_API_INTRODUCTION}{}.\n", problem_links(&COMMON_PROBLEMS));
+    let shared = find_shared_parameters(paths);
+    page += "\n## Shared parameters\n\nSeveral routes take these parameters, and list them by name.\n\n";
+    write_parameters(&mut page, &shared)?;
+    page.pop();
     let mut area = "";
     for (path, operations) in paths {
         let path_area = api_area(path);
@@ -91,7 +96,7 @@ fn committed_http_api_page_matches_openapi() -> anyhow::Result<()> {
         }
         for (method, operation) in operations.as_object().context("a path has operations")? {
             write!(page, "\n### {} {path}\n\n", method.to_uppercase())?;
-            write_operation(&mut page, operation)?;
+            write_operation(&mut page, operation, &shared)?;
         }
     }
     ensure_page_is_current("reference/http-api.md", &page)
@@ -104,18 +109,45 @@ fn api_area(path: &str) -> &str {
     path.find(['/', ':']).map_or(path, |end| &path[..end])
 }
 
-fn write_operation(page: &mut String, operation: &Value) -> anyhow::Result<()> {
-    writeln!(page, "{}.\n", text(&operation["summary"])?)?;
+fn parameters_of(operation: &Value) -> impl Iterator<Item = &Value> {
     let parameters = operation["parameters"].as_array().into_iter().flatten();
-    let parameters: Vec<_> = parameters.filter(|parameter| parameter["in"] != "path").collect();
-    if !parameters.is_empty() {
-        writeln!(page, "| Parameter | In | Meaning |\n|---|---|---|")?;
-        for parameter in parameters {
-            let (name, location) = (text(&parameter["name"])?, text(&parameter["in"])?);
-            let description = text(&parameter["description"])?.replace('|', "\\|");
-            writeln!(page, "| `{name}` | {location} | {description} |")?;
-        }
-        writeln!(page)?;
+    parameters.filter(|parameter| parameter["in"] != "path")
+}
+
+/// Lists the parameters that several routes take with the same meaning. Of two with one name, the more common is listed.
+fn find_shared_parameters(paths: &Map<String, Value>) -> Vec<&Value> {
+    let operations = paths.values().filter_map(Value::as_object).flat_map(Map::values);
+    let all: Vec<_> = operations.flat_map(parameters_of).collect();
+    let uses = |parameter: &Value| all.iter().filter(|other| **other == parameter).count();
+    let mut shared: Vec<_> = all.iter().copied().filter(|parameter| uses(parameter) >= 3).collect();
+    shared.sort_by_key(|parameter| (parameter["name"].to_string().to_lowercase(), Reverse(uses(parameter))));
+    shared.dedup_by(|one, other| one["name"] == other["name"]);
+    shared
+}
+
+fn write_parameters(page: &mut String, parameters: &[&Value]) -> anyhow::Result<()> {
+    if parameters.is_empty() {
+        return Ok(());
+    }
+    writeln!(page, "| Parameter | In | Meaning |\n|---|---|---|")?;
+    for parameter in parameters {
+        let (name, location) = (text(&parameter["name"])?, text(&parameter["in"])?);
+        let description = text(&parameter["description"])?.replace('|', "\\|");
+        writeln!(page, "| `{name}` | {location} | {description} |")?;
+    }
+    Ok(writeln!(page)?)
+}
+
+fn write_operation(page: &mut String, operation: &Value, shared: &[&Value]) -> anyhow::Result<()> {
+    writeln!(page, "{}.\n", text(&operation["summary"])?)?;
+    let (listed, own): (Vec<_>, Vec<_>) = parameters_of(operation).partition(|parameter| shared.contains(parameter));
+    write_parameters(page, &own)?;
+    if !listed.is_empty() {
+        let names = listed
+            .iter()
+            .map(|parameter| Ok(format!("`{}`", text(&parameter["name"])?)));
+        let names = names.collect::<anyhow::Result<Vec<_>>>()?;
+        writeln!(page, "- [Parameters](#shared-parameters): {}", names.join(", "))?;
     }
     if let Some(body) = operation["requestBody"]["content"].as_object() {
         writeln!(page, "- Body: {}", format_media_types(body))?;

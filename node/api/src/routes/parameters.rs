@@ -83,7 +83,7 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
     ),
     parameter(
         "full",
-        "for an export: true to include the events that verifiers before 0.5.0 cannot check; implies erased",
+        "for an export: true to include the events with restsOn or undoes; implies erased",
     ),
     parameter(
         "allTimes",
@@ -91,7 +91,7 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
     ),
     parameter(
         "allRequests",
-        "for an export: true to include the events that verifiers before 0.7.0 would reject",
+        "for an export: true to include unreviewed requests, requests while review is off, and late undos",
     ),
     LIMIT,
     CURSOR,
