@@ -24,7 +24,7 @@ pub(super) mod unreviewed;
 use axum::body::Body;
 use confman_api::approval_status::PullRequestsView;
 use confman_api::problem::{Problem, ProblemType};
-use confman_api::publish_request::{PublishRequestView, ReviewView};
+use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
 use confman_api::{limits, target};
 use confman_core::access::Action;

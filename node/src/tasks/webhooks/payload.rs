@@ -373,7 +373,7 @@ mod tests {
             is_unreviewed: true,
             ..facts("user:ada")
         };
-        assert_eq!(generic::render_body(&details)["data"]["unreviewed"], true);
+        assert_eq!(generic::render_body(&details, None)["data"]["unreviewed"], true);
         assert!(
             details
                 .labelled_fields()
