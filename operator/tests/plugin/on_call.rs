@@ -99,7 +99,8 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
         changes.contains("user:ada") && changes.contains("(none) → 3"),
         "{changes}"
     );
-    let name = changes.split_whitespace().last().expect("a request");
+    let row = changes.lines().find(|line| line.contains("/retries")).expect("a row");
+    let name = row.split_whitespace().last().expect("a request");
     assert_shows(&run(&format!("explain {name}")), 0, &["retries-", "published"]);
 
     let lifting = run("unfreeze payments --context platform");

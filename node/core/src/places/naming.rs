@@ -48,12 +48,12 @@ pub(super) struct Location {
     pub(super) unnamed_block: Option<Place>,
 }
 
-/// Returns the location of each node. `identify` gets each item or block with its group, and can give it another
+/// Returns the location of each node. `recognise` gets each item or block with its group, and can give it another
 /// identity than its position.
 pub(super) fn locate(
     nodes: &[Node],
     names: &Names<'_>,
-    mut identify: impl FnMut(usize, Group) -> Option<usize>,
+    mut recognise: impl FnMut(usize, Group) -> Option<usize>,
 ) -> (Vec<Location>, Groups) {
     let (mut locations, mut groups) = (vec![Location::default()], Groups::new());
     for (index, node) in nodes.iter().enumerate().skip(1) {
@@ -75,7 +75,7 @@ pub(super) fn locate(
                 is_of_items: is_item,
             };
             let earlier = groups.entry(group).or_default();
-            let identity = identify(index, group).unwrap_or(earlier.len());
+            let identity = recognise(index, group).unwrap_or(earlier.len());
             let number = (identity > 0 || is_unnamed_item).then_some(identity);
             if number.is_some() || !earlier.is_empty() {
                 place = place.numbered(earlier.len(), number);

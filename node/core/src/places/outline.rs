@@ -222,9 +222,9 @@ impl Outline {
         Self::of_source(Arc::new(source), rules, |_, _| None)
     }
 
-    fn of_source(source: Arc<Source>, rules: Rules, identify: impl FnMut(usize, Group) -> Option<usize>) -> Self {
+    fn of_source(source: Arc<Source>, rules: Rules, recognise: impl FnMut(usize, Group) -> Option<usize>) -> Self {
         let nodes = &source.tree.nodes;
-        let (locations, groups) = locate(nodes, &find_names(nodes), identify);
+        let (locations, groups) = locate(nodes, &find_names(nodes), recognise);
         let mut outline = Self {
             rules,
             form: Form::Structured,
