@@ -49,7 +49,7 @@ export function splitCode(text: string): string[] {
 }
 
 /** Leaves out the end of `message` if that repeats `cause`, even if it was cut short. */
-export function withoutCause(message: string, cause: string | undefined): string {
+export function withoutCause(message: string, cause: string | null | undefined): string {
   const repeats = (rest: string): boolean => cause?.startsWith(rest.replace(/(…|\.{3})$/, "")) === true;
   const colon = [...message.matchAll(/: /g)].find(({ index }) => repeats(message.slice(index + 2)));
   return message.slice(0, colon?.index);
