@@ -107,6 +107,15 @@ pub enum Feature {
     ChangedLines,
     /// A webhook for all events is told how the rollout of each change has ended.
     OutcomeWebhooks,
+    /// Review turns on once the new root admins have approved the request that names them, and a recovery of root admins
+    /// can replace the owner.
+    ProvenAdmins,
+    /// A request needs no review only if everyone who wrote any of it could still publish it alone.
+    UnreviewedAuthors,
+    /// An ancestor that requires approval has a say in which `ConfigMap`s accept deploys.
+    DeployFloors,
+    /// A deploy without a canary is accepted at once only for the users of its `ConfigMap`.
+    StagedDeploys,
 }
 
 impl Feature {
@@ -152,7 +161,11 @@ impl Feature {
             | Self::LateParents
             | Self::DeployTrials
             | Self::ChangedLines
-            | Self::OutcomeWebhooks => 8,
+            | Self::OutcomeWebhooks
+            | Self::ProvenAdmins
+            | Self::UnreviewedAuthors
+            | Self::DeployFloors
+            | Self::StagedDeploys => 8,
         }
     }
 
