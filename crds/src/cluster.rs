@@ -87,8 +87,8 @@ pub struct ConfmanClusterSpec {
     #[serde(default)]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 320)))]
     pub root_admins: Vec<String>,
-    /// A root admin, as `user:NAME`, who runs a new cluster alone. Review is off until the root admins are two people;
-    /// the condition `ReviewOff` shows it. After bootstrap, the field can only be removed.
+    /// A root admin, as `user:NAME`, who runs a new cluster alone. Review is off until two people are root admins and have
+    /// approved that; the condition `ReviewOff` shows it. After bootstrap, the field can only be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^user:.+$"))]
     #[garde(length(chars, max = 320))]

@@ -167,5 +167,9 @@ pub const PULL_REQUEST_VERIFIED: &str = "PullRequestVerified";
 /// Condition type that is true while the owner of a `ConfmanCluster` publishes alone, and absent otherwise.
 pub const REVIEW_OFF: &str = "ReviewOff";
 
+/// Annotation of a `ConfmanCluster` with an owner. If it equals `spec.rootAdmins`, joined by commas, review turns on
+/// without waiting for those admins to approve.
+pub const ENABLE_REVIEW_ANNOTATION: &str = "confman.io/enable-review";
+
 /// Value that a user writes to [`GOVERNANCE_STAMP_ANNOTATION`] to have admission issue a new stamp in that user's name.
 pub const RESTAMP_VALUE: &str = "again";

@@ -287,6 +287,9 @@ pub struct PendingGovernance {
     /// Time of the last approval by each login. Nodes of version 0.1 omit it.
     #[serde(default)]
     pub approved_at: BTreeMap<Principal, Timestamp>,
+    /// Who must still approve, if the change waits for that to turn review on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub awaited_admins: Option<String>,
 }
 
 impl NamespaceStatus {

@@ -1,14 +1,18 @@
-//! A cluster that one person runs. Review is off while [`Identity::owner`] is set, which ends for good once the root
-//! admins are two people.
+//! A cluster that one person runs. Review is off while [`Identity::owner`] is set, which ends for good once two
+//! people have become its root admins.
 
 use crate::identity::Identity;
 use crate::obstacles::{MIN_ROOT_ADMINS, People};
 use crate::principal::{Actor, Principal};
 
-/// Begins the comment of `cluster.initialised` in a cluster with an owner.
+/// Begins the comment of the audit event that names an owner.
 pub(crate) const REVIEW_IS_OFF: &str = "review is off: ";
 /// The comment of the audit event with which the nodes turn review on.
 pub(crate) const REVIEW_IS_ON: &str = "review is on";
+
+pub(crate) fn describe_owner(owner: &Principal) -> String {
+    format!("{REVIEW_IS_OFF}{owner} owns the cluster")
+}
 
 /// Returns whether `admins` could review each other's changes. An owner with a shared login does not count.
 pub fn are_two_people<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {

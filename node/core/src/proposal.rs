@@ -175,6 +175,7 @@ impl Command {
                 Feature::ErasurePlaces.version()
             }
             Self::SetIdentity(command) => command.identity.min_cluster_version(),
+            Self::GovernCluster(command) if command.is_immediate => Feature::ProvenAdmins.version(),
             Self::GovernCluster(command) => command.governance.identity.min_cluster_version(),
             _ => 1,
         };

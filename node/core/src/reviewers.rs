@@ -19,12 +19,14 @@ use crate::review_rules::ApproverRule;
 
 mod counting;
 pub(crate) mod machines;
+pub(crate) mod new_admins;
 mod own_approval;
 pub(crate) mod unreviewed;
 mod writers;
 
 use counting::{Approval, Candidates};
 pub use machines::{is_key_of_contributor, rules_for_machine};
+pub use new_admins::describe_awaited_admins;
 pub use own_approval::{OwnApproval, assess_approval, is_waiting_for};
 
 /// The approvals of a request that currently count, and how many it needs.
@@ -114,6 +116,10 @@ pub(crate) fn required_in_confman(
         return 0;
     }
     match request.subject {
+        Subject::Governance(_) if !request.requirements.new_root_admins.is_empty() => {
+            let current = new_admins::required_approvals(request, identity);
+            request.required_approvals.max(current)
+        }
         Subject::Key(_) => {
             let current = required_approval_count(lineage, !is_submitted_by_machine(request, identity));
             request.required_approvals.max(current)
@@ -413,6 +419,9 @@ fn count_native_approvals(
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
 ) -> Approvals {
+    if request.awaits_new_admins() {
+        return new_admins::count_approvals(request, lineage, identity);
+    }
     let candidates = native_candidates(request, identity);
     let approvers_with = |has_right: &dyn Fn(&Actor) -> bool| candidates.count(has_right);
     let may_review = |actor: &Actor| can_review(request, lineage, actor);
@@ -460,6 +469,9 @@ pub fn eligible_subjects(
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
 ) -> BTreeSet<Principal> {
+    if request.awaits_new_admins() {
+        return new_admins::eligible_subjects(request, identity);
+    }
     let is_possible = |subject: &Principal| match subject.kind {
         PrincipalKind::User => {
             identity.may_be_human(subject) && find_contributor_name(request, identity, subject).is_none()
@@ -542,14 +554,16 @@ pub(crate) fn has_approved(
     approvals.persons.contains(person) && !is_undecided
 }
 
-/// Returns whether `actor` has the role to review `request`. The parent's admins may also review a governance change.
+/// Returns whether `actor` has the role to review `request`. The parent's admins may also review a governance change,
+/// and the new root admins the one that turns review on.
 pub(crate) fn can_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], actor: &Actor) -> bool {
     let own = is_authorized(iter_lineage(lineage), actor, review_action(request));
     match &request.subject {
         Subject::Key(_) => own,
         Subject::Governance(_) => {
-            own || parent_lineage(lineage)
-                .is_some_and(|above| is_authorized(iter_lineage(above), actor, Action::Govern))
+            own || actor.is_among(&request.requirements.new_root_admins)
+                || parent_lineage(lineage)
+                    .is_some_and(|above| is_authorized(iter_lineage(above), actor, Action::Govern))
         }
     }
 }
@@ -599,7 +613,7 @@ pub(crate) fn check_distinguishable(
     let approvers = request.approvals().flat_map(Step::actor_and_login);
     let others = contributors(request, identity).chain(approvers);
     let everyone: Vec<_> = others.chain([login]).collect();
-    identity.check_comparable(&everyone)
+    new_admins::identity_for(request, identity).check_comparable(&everyone)
 }
 
 /// Resolves the step's recorded actor and login under the current aliases. If the two now resolve to different people,

@@ -33,8 +33,8 @@ pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action:
     allowed
 }
 
-/// Returns `true` if the caller may read `request`: with a role in its namespace, or because a descendant's rule asks for
-/// their approval.
+/// Returns `true` if the caller may read `request`: with a role in its namespace, or because it asks for their approval,
+/// as a new root admin or by a descendant's rule.
 pub(crate) fn may_read_request(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
@@ -43,7 +43,10 @@ pub(crate) fn may_read_request(
     let namespaces = view.namespaces();
     let may_review_in = |path: &NamespacePath| is_allowed(namespaces, caller, Action::Review, path);
     let may_read = |path: &NamespacePath| is_allowed(namespaces, caller, Action::ReadPublished, path);
-    if may_read(&request.namespace) {
+    let is_new_admin = caller.person.is_among(&request.requirements.new_root_admins);
+    if may_read(&request.namespace)
+        || (is_new_admin && !request.state.is_final() && caller.scope.covers(&request.namespace))
+    {
         return true;
     }
     let current = with_rules_naming(view, caller, request);

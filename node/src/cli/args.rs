@@ -59,7 +59,8 @@ pub struct RecoverAdminsArgs {
     /// Data directory of the running node.
     #[arg(long, env = "CONFMAN_DATA_DIR")]
     pub data_dir: PathBuf,
-    /// A person or group to make root admin, such as `user:ada`. Repeat it for each.
+    /// A person or group to make root admin, such as `user:ada`. Repeat it for each. If the cluster has an owner, a single
+    /// person replaces the owner.
     #[arg(long = "admin", value_name = "SUBJECT", required = true, value_parser = Principal::parse)]
     pub admins: Vec<Principal>,
     /// Who asks and why. Root admins see it, and the audit log records it.

@@ -43,5 +43,10 @@ pub fn run(args: &RecoverAdminsArgs) -> anyhow::Result<()> {
         "request {id} adds the root admins {} after it was first made, unless a root admin rejects it",
         RecoverAdmins::DELAY
     )?;
+    writeln!(
+        std::io::stdout(),
+        "If the cluster has an owner, one person replaces the owner. Two people turn review on, and must both approve \
+         first: kubectl confman approve {id}"
+    )?;
     Ok(())
 }

@@ -130,16 +130,18 @@ impl AuditEvent {
         detail
     }
 
-    /// Whether it initialises a cluster that has an owner.
+    /// Whether it initialises a cluster that has an owner, or names the owner's successor.
     pub fn names_owner(&self) -> bool {
-        self.action == AuditAction::ClusterInitialised
+        (self.action == AuditAction::ClusterInitialised || self.is_update_by_nodes())
             && self.comment.as_deref().is_some_and(|it| it.starts_with(REVIEW_IS_OFF))
     }
 
     pub fn turns_review_on(&self) -> bool {
-        self.action == AuditAction::NamespaceUpdated
-            && self.actor.principal == Principal::nodes()
-            && self.comment.as_deref() == Some(REVIEW_IS_ON)
+        self.is_update_by_nodes() && self.comment.as_deref() == Some(REVIEW_IS_ON)
+    }
+
+    fn is_update_by_nodes(&self) -> bool {
+        self.action == AuditAction::NamespaceUpdated && self.actor.principal == Principal::nodes()
     }
 
     /// Reads the references to requests in `sentence`, which is this event's comment or one of its rollout steps.

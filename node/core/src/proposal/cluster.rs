@@ -75,6 +75,9 @@ pub struct GovernCluster {
     pub governance: ClusterGovernance,
     /// A root admin's stamp for the path `/` and the digest [`ClusterGovernance::digest`].
     pub stamp: Signed<GovernanceStatement>,
+    /// If the change turns review on, it does so without waiting for the new root admins to approve it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_immediate: bool,
 }
 
 /// Changes the identity settings, through a governance request on `/`.

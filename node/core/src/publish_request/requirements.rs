@@ -24,6 +24,12 @@ pub struct Requirements {
     /// Set if the request was submitted as an instant rollback: the approvals that the restored version had.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restored_approvals: Option<usize>,
+    /// If the request turns review on: the root admins afterwards. They may read and review it without a role.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub new_root_admins: BTreeSet<Principal>,
+    /// If the request is a recovery of root admins that replaces the owner: the next owner.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub successor: Option<Principal>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

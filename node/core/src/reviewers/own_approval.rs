@@ -125,6 +125,7 @@ pub fn is_waiting_for(
 ) -> bool {
     let may = |action| is_authorized(iter_lineage(lineage), &identity.resolve_actor(login), action);
     match request.state {
+        RequestState::PendingReview if request.is_admin_recovery() && may(Action::Govern) => true,
         RequestState::Approved if request.is_admin_recovery() => may(Action::Govern),
         RequestState::Approved if count_approvals(request, lineage, identity).are_enough() => {
             !request.is_held && !request.is_standby() && may(Action::Publish)

@@ -306,7 +306,8 @@ impl Collector<'_, '_> {
             let Some((request, cluster)) = self.view.request(&listed.id)?.zip(self.view.cluster()?) else {
                 continue;
             };
-            let action = if request.is_admin_recovery() {
+            let is_root_admin = || is_allowed(self.view.namespaces(), caller, Action::Govern, &request.namespace);
+            let action = if request.is_admin_recovery() && is_root_admin() {
                 offer(ActionKind::Reject, &request)
             } else if request.state == RequestState::Approved && listed.waiting.is_none() {
                 offer(ActionKind::Publish, &request)

@@ -21,6 +21,7 @@ use confman_core::apply::list_deletion_obstacles;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
+use confman_core::reviewers::describe_awaited_admins;
 use confman_core::value::ValueType;
 use confman_core::webhook::TargetState;
 use confman_formats::write::{Entry, Layout, RenderError, dotenv, files, properties, to_flat_text};
@@ -254,7 +255,9 @@ pub(super) fn pending_governance(
     };
     Ok(request.filter(|request| !request.state.is_final()).and_then(|request| {
         let (_, requested_by) = request.review_stamp_binding()?;
+        let lineage = Vec::from_iter(state.namespace(&request.namespace));
         Some(PendingGovernance {
+            awaited_admins: describe_awaited_admins(&request, &lineage, &state.cluster()?.identity),
             requested_by,
             digest: request.digest,
             loosens: request.reason().unwrap_or_default().to_owned(),

@@ -452,6 +452,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         identity: identity(),
     };
     let govern = GovernCluster {
+        is_immediate: false,
         governance: ClusterGovernance {
             root_admins: [Principal::user("ada")].into(),
             identity: identity(),

@@ -102,6 +102,8 @@ pub fn request() -> PublishRequest {
             }],
             min_native_approvals: 1,
             any_spelling: false,
+            new_root_admins: std::collections::BTreeSet::new(),
+            successor: None,
             restored_approvals: None,
         },
         pull_request_check: Some(Box::new(PullRequestCheck::Verified(evidence))),

@@ -147,6 +147,7 @@ fn governance() -> GovernCluster {
             delegations: Delegations::default(),
         },
         stamp: signed(),
+        is_immediate: false,
     }
 }
 

@@ -46,7 +46,10 @@ pub(crate) fn apply_settings<V: StateView>(
     if context.has(Feature::ComposableSettings) {
         // Other fields may have changed since the request was opened.
         rules::check_settings(context, &settings)?;
-        check_update(context, namespace, &settings, ancestors)?;
+        // A successor's recovery removes the owner, which no other change may.
+        if request.requirements.successor.is_none() {
+            check_update(context, namespace, &settings, ancestors)?;
+        }
     } else {
         check_workflow_in_hierarchy(context, &namespace.path, None, governance.workflow, ancestors)?;
     }

@@ -1,4 +1,4 @@
-//! Turns review on in a cluster with an owner, as soon as its root admins are two people.
+//! Ends the ownership of a cluster, which turns review on, or passes it to a successor.
 
 use std::collections::BTreeSet;
 
@@ -9,22 +9,44 @@ use crate::apply::context::{ApplyResult, Context, invalid_field};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
+use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, OmittedFields};
 use crate::outcome::Rejection;
-use crate::ownership::{REVIEW_IS_ON, are_two_people};
+use crate::ownership::{REVIEW_IS_ON, are_two_people, describe_owner};
 use crate::principal::Principal;
-use crate::publish_request::PublishRequest;
+use crate::publish_request::{GovernanceChange, PublishRequest};
+use crate::reviewers::new_admins;
 use crate::state::{Change, StateView};
 
+/// Returns whether `request` would no longer do to the owner what it said at submission.
+pub(crate) fn has_other_effect_on_owner(
+    cluster: &ClusterRecord,
+    request: &PublishRequest,
+    change: &GovernanceChange,
+    namespace: &ConfigNamespace,
+) -> bool {
+    let (requirements, identity) = (&request.requirements, &cluster.identity);
+    if requirements.successor.is_some() {
+        return identity.owner.is_none();
+    }
+    // A recovery that was opened before cluster version 8 keeps the effect that it had then.
+    let is_legacy =
+        !cluster.has(Feature::ProvenAdmins) || (request.is_admin_recovery() && requirements.new_root_admins.is_empty());
+    !is_legacy && requirements.new_root_admins != new_admins::find(change, namespace, identity)
+}
+
 /// Looks at the rows that a governance change has written, so that no way of adding an admin leaves review off.
-pub(crate) fn turn_review_on_if_possible<V: StateView>(
+pub(crate) fn update_ownership<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     request: &PublishRequest,
 ) -> ApplyResult<(), V> {
     let mut cluster = context.cluster()?;
-    if cluster.identity.owner.is_none() {
+    let may_end = !context.has(Feature::ProvenAdmins)
+        || request.is_admin_recovery()
+        || !request.requirements.new_root_admins.is_empty();
+    if cluster.identity.owner.is_none() || !may_end {
         return Ok(());
     }
     let stored_root = context.namespace(&NamespacePath::root())?;
@@ -42,11 +64,21 @@ pub(crate) fn turn_review_on_if_possible<V: StateView>(
         check_object_allows_review(cluster, root)?;
     }
     let admins = ClusterGovernance::in_force(cluster, root).root_admins;
-    if are_two_people(&admins, &cluster.identity) {
-        let (cluster, root) = (cluster.clone(), root.clone());
+    let (cluster, root) = (cluster.clone(), root.clone());
+    if let Some(successor) = &request.requirements.successor {
+        pass_ownership(journal, cluster, &root, successor);
+    } else if are_two_people(&admins, &cluster.identity) {
         turn_review_on(context, journal, cluster, &root, admins);
     }
     Ok(())
+}
+
+fn pass_ownership(journal: &mut Journal, mut cluster: ClusterRecord, root: &ConfigNamespace, successor: &Principal) {
+    cluster.identity.owner = Some(successor.clone());
+    journal.put(Change::PutCluster(cluster));
+    let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::nodes(), &root.path)
+        .change(settings_audit_change(Some(&root.settings), &root.settings));
+    journal.record_event(event.comment(Some(&describe_owner(successor))));
 }
 
 /// Rejects turning review on while the object that declares `root` has approval off. Its spec would no longer be in

@@ -16,10 +16,12 @@ use crate::ids::{NamespacePath, RequestId};
 use crate::loosening::Loosening;
 use crate::namespace::ConfigNamespace;
 use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
 use crate::proposal::RecoverAdmins;
 use crate::publish_request::{
     GovernanceChange, PublishRequest, RequestState, Requirements, SettingsScope, Subject, Terms,
 };
+use crate::reviewers::new_admins;
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
@@ -36,17 +38,27 @@ pub(crate) fn open_governance_request<V: StateView>(
     lineage: &Lineage,
     change: GovernanceChange,
 ) -> ApplyResult<StateUpdate, V> {
-    open_governance_request_with_verdict(context, journal, caller, lineage, change, None)
+    open_governance_request_with(context, journal, caller, lineage, change, RequestOptions::default())
 }
 
-/// Like `open_governance_request`, for a change that the leader has validated against the schemas.
-pub(crate) fn open_governance_request_with_verdict<V: StateView>(
+/// What only some governance requests have.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct RequestOptions<'a> {
+    /// The leader's validation of the change against the schemas.
+    pub(crate) verdict: Option<&'a Verdict>,
+    /// Whether to turn review on without waiting for the new root admins.
+    pub(crate) is_immediate: bool,
+    /// The next owner, in a recovery of root admins.
+    pub(crate) successor: Option<&'a Principal>,
+}
+
+pub(crate) fn open_governance_request_with<V: StateView>(
     context: &Context<'_, V>,
     mut journal: Journal,
     caller: &Caller,
     lineage: &Lineage,
     change: GovernanceChange,
-    verdict: Option<&Verdict>,
+    options: RequestOptions<'_>,
 ) -> ApplyResult<StateUpdate, V> {
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     if let GovernanceChange::Settings(change) = &change
@@ -81,6 +93,13 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
     let contributors = writers.cloned().chain(caller.principal_and_login()).collect();
     let spec_digest = Digest::of_canonical(&change);
     let digest = content_digest(context, current, &change, current.revision)?;
+    let mut requirements = Requirements {
+        successor: options.successor.cloned(),
+        ..Requirements::default()
+    };
+    if context.has(Feature::ProvenAdmins) && options.successor.is_none() {
+        requirements.new_root_admins = new_admins::find(&change, current, identity);
+    }
     let mut request = PublishRequest {
         id,
         object: None,
@@ -105,23 +124,33 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
         is_held: false,
         undone: None,
         inheritance: None,
-        requirements: Requirements::default(),
+        requirements,
         pull_request_check: None,
         temporary: None,
     };
+    let turns_review_on = request.awaits_new_admins();
     if request.is_admin_recovery() {
-        (request.required_approvals, request.state, request.is_held) = (0, RequestState::Approved, true);
         request.terms.publish_at = Some(RecoverAdmins::DELAY.end_from(context.time));
+        if !turns_review_on {
+            (request.required_approvals, request.state, request.is_held) = (0, RequestState::Approved, true);
+        }
     }
     let reason = request.reason().map(str::to_owned);
-    let submitted = submission_step(context, identity, caller, reason.as_deref());
+    let mut submitted = submission_step(context, identity, caller, reason.as_deref());
+    submitted
+        .groups
+        .extend(&caller.actor.groups & &request.requirements.new_root_admins);
     request.steps.push(submitted);
+    if turns_review_on {
+        request.required_approvals = new_admins::required_approvals(&request, identity);
+    }
     check_request_reveals_settled_values(context, &request, lineage)?;
-    let effect = effect_of_request(context, &request, lineage, verdict)?;
+    let effect = effect_of_request(context, &request, lineage, options.verdict)?;
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
     }
-    if request.may_skip_review(lineage, effect.as_ref(), context.cluster()?) {
+    let is_optional = !turns_review_on || options.is_immediate;
+    if is_optional && request.may_skip_review(lineage, effect.as_ref(), context.cluster()?) {
         request.skip_review();
     }
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);

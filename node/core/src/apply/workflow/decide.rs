@@ -4,6 +4,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, invalid_field};
 use crate::apply::governance::base::{content_digest, depends_on_revision, weakens_other_rules};
 use crate::apply::governance::deletion::find_occupant;
+use crate::apply::governance::owner::has_other_effect_on_owner;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
 use crate::audit::AuditAction;
@@ -175,7 +176,9 @@ fn stale_base_reason<V: StateView>(
                 return Ok(Some("the namespace is no longer empty".to_owned()));
             }
             let now = content_digest(context, &namespace, change, base)?;
-            let has_changed = now != request.digest || weakens_other_rules(request, &namespace);
+            let has_changed = now != request.digest
+                || weakens_other_rules(request, &namespace)
+                || has_other_effect_on_owner(context.cluster()?, request, change, &namespace);
             Ok(has_changed.then(|| "what the request changes was changed since".to_owned()))
         }
     }

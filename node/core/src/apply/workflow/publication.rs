@@ -292,7 +292,7 @@ fn apply_governance_change<V: StateView>(
             revision: context.position.index,
         });
     }
-    owner::turn_review_on_if_possible(context, journal, request)
+    owner::update_ownership(context, journal, request)
 }
 
 fn namespace_missing_rejection(request: &PublishRequest) -> Rejection {

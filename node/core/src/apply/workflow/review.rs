@@ -206,7 +206,10 @@ impl<'a> Review<'a> {
         if let Some(machine) = &self.machine {
             return machine.approval.groups.clone();
         }
-        let own = || granting_groups(&self.reviewer.actor, self.required_action(), &self.lineage);
+        let own = || {
+            let as_new_admin = &self.reviewer.actor.groups & &self.request.requirements.new_root_admins;
+            &granting_groups(&self.reviewer.actor, self.required_action(), &self.lineage) | &as_new_admin
+        };
         self.asked_from_below.clone().unwrap_or_else(own)
     }
 
@@ -432,8 +435,9 @@ fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
 /// Checks that the reviewer's channel is open. A governance request may be reviewed over HTTP even if an object manages
 /// the namespace, unless the workflow closes HTTP explicitly.
 fn check_review_channel(review: &Review<'_>) -> Result<(), Rejection> {
-    if review.request.erasure().is_some() {
-        // An erasure can be reviewed only over HTTP, so that channel is always open for it.
+    if review.request.erasure().is_some() || (review.request.is_admin_recovery() && review.request.awaits_new_admins())
+    {
+        // These can be reviewed only over HTTP, so that channel is always open for them.
         return Ok(());
     }
     let is_governance = match review.request.subject {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::access::Role;
 use confman_core::cluster::{ClusterGovernance, RecoveryCause, StampKey};
+use confman_core::cluster_version::Feature;
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
@@ -342,7 +343,8 @@ impl<'a> Step<'a> {
         command
     }
 
-    /// Builds a `GovernCluster` command. Settings that the line omits keep their current values.
+    /// Builds a `GovernCluster` command. Settings that the line omits keep their current values. `immediate` is what
+    /// `enable-review --yes` asks for.
     fn govern(&self, world: &World) -> Command {
         let (cluster, root) = (world.cluster(), world.namespace("/"));
         let current = ClusterGovernance::in_force(&cluster, &root.expect("the root namespace"));
@@ -385,6 +387,7 @@ impl<'a> Step<'a> {
         Command::GovernCluster(GovernCluster {
             governance,
             stamp: self.signed(statement),
+            is_immediate: self.has("immediate") && cluster.has(Feature::ProvenAdmins),
         })
     }
 

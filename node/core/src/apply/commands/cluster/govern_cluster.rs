@@ -79,13 +79,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
     };
     if !change.loosened.is_empty() {
         let lineage = [revoke_root_admins(context, &mut journal, &caller, current, desired)?];
-        return request::open_governance_request(
-            context,
-            journal,
-            &caller,
-            &lineage,
-            GovernanceChange::Cluster(change),
-        );
+        let options = request::RequestOptions {
+            is_immediate: command.is_immediate,
+            ..request::RequestOptions::default()
+        };
+        let change = GovernanceChange::Cluster(change);
+        return request::open_governance_request_with(context, journal, &caller, &lineage, change, options);
     }
     let enacted = enact::apply_cluster_governance(context, &mut journal, current, caller.principal(), &change)?;
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
@@ -105,7 +104,7 @@ fn revoke_root_admins<V: StateView>(
 ) -> Result<Arc<ConfigNamespace>, Rejection> {
     let cluster = context.cluster()?;
     if cluster.identity.owner.is_some() {
-        // The request is published at once, and only if its requester is still an admin.
+        // The request is published only if its requester is still an admin.
         return Ok(Arc::clone(root));
     }
     let before = ClusterGovernance::in_force(cluster, root);

@@ -16,7 +16,7 @@ use crate::ids::NamespacePath;
 use crate::log_time::TimeResets;
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, Workflow};
 use crate::outcome::{Outcome, Rejection};
-use crate::ownership::{REVIEW_IS_OFF, are_two_people};
+use crate::ownership::{are_two_people, describe_owner};
 use crate::principal::Principal;
 use crate::proposal::InitialiseCluster;
 use crate::state::{Change, StateView};
@@ -67,10 +67,7 @@ pub(crate) fn apply<V: StateView>(
     if identity.owner.is_some() {
         (workflow.require_approval, workflow.min_approvers) = (false, 0);
     }
-    let owner_note = identity
-        .owner
-        .as_ref()
-        .map(|owner| format!("{REVIEW_IS_OFF}{owner} owns the cluster"));
+    let owner_note = identity.owner.as_ref().map(describe_owner);
 
     let mut journal = Journal::new(context);
     journal.put(Change::PutCluster(ClusterRecord {

@@ -1,5 +1,7 @@
 //! Adds root admins to a cluster that has too few left to approve that. The request needs no approval, but waits long
 //! enough for any remaining root admin to reject it.
+//!
+//! In a cluster with an owner, one person replaces the owner. Two turn review on, and so must approve the request.
 
 use std::collections::BTreeSet;
 
@@ -7,14 +9,19 @@ use crate::access::Role;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, check_length, invalid_field};
-use crate::apply::governance::request::{open_governance_request, open_settings_requests, pending_outcome_of};
+use crate::apply::governance::request::{
+    RequestOptions, open_governance_request_with, open_settings_requests, pending_outcome_of,
+};
 use crate::apply::governance::rules::{check_root_admins, check_settings, find_loosenings};
 use crate::apply::journal::Journal;
+use crate::cluster_version::Feature;
+use crate::identity::Identity;
 use crate::ids::NamespacePath;
 use crate::loosening::Loosening;
 use crate::namespace::Channel;
 use crate::obstacles::People;
 use crate::outcome::Rejection;
+use crate::ownership::find_unstable_owner;
 use crate::principal::{Actor, Principal};
 use crate::proposal::RecoverAdmins;
 use crate::publish_request::{GovernanceChange, SettingsChange, SettingsScope};
@@ -32,8 +39,21 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
     }
     let mut settings = root.settings.clone();
     let admins = settings.governance.roles.entry(Role::Admin).or_default();
+    let is_succession =
+        context.has(Feature::ProvenAdmins) && identity.owner.is_some() && people.count(&command.admins) == 1;
+    let successor = command.admins.first().filter(|_| is_succession);
+    if let Some(successor) = successor {
+        if let Some(detail) = find_unstable_owner(successor) {
+            Err(invalid_field("admins", detail))?;
+        }
+        admins.retain(|admin| !identity.is_owner(admin));
+    }
     admins.extend(command.admins.iter().cloned());
-    check_root_admins("admins", &*admins, identity)?;
+    let next_identity = Identity {
+        owner: successor.or(identity.owner.as_ref()).cloned(),
+        ..identity.clone()
+    };
+    check_root_admins("admins", &*admins, &next_identity)?;
     check_settings(context, &settings)?;
     let fields = root.settings.differing_fields(&settings);
     if fields.is_empty() {
@@ -46,15 +66,17 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
         return Ok(StateUpdate::unchanged(pending_outcome_of(same)));
     }
     let loosened = find_loosenings(context, root, &settings, &[])?;
+    let succession = successor.map(|successor| format!("; {successor} replaces the owner"));
     let change = SettingsChange {
         settings,
         claim: None,
         governance_stamp: None,
         stamped_at: None,
         loosens: format!(
-            "recovery of root admins, which applies in {} unless a root admin rejects it: {}. Reason: {}",
+            "recovery of root admins, which applies in {} unless a root admin rejects it: {}{}. Reason: {}",
             RecoverAdmins::DELAY,
             Loosening::summarize(&loosened),
+            succession.unwrap_or_default(),
             command.reason
         ),
         loosened: Loosening::assign_authors(loosened, &[], &BTreeSet::new()),
@@ -67,5 +89,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
         stamp_key_id: None,
     };
     let change = GovernanceChange::Settings(change);
-    open_governance_request(context, Journal::new(context), &nodes, &lineage, change)
+    let options = RequestOptions {
+        successor,
+        ..RequestOptions::default()
+    };
+    open_governance_request_with(context, Journal::new(context), &nodes, &lineage, change, options)
 }

@@ -48,8 +48,11 @@ pub(crate) fn apply<V: StateView>(
             key: command.key.clone(),
             meta: command.meta.clone(),
         };
-        let verdict = command.verdict.as_ref();
-        return request::open_governance_request_with_verdict(context, journal, &caller, &lineage, change, verdict);
+        let options = request::RequestOptions {
+            verdict: command.verdict.as_ref(),
+            ..request::RequestOptions::default()
+        };
+        return request::open_governance_request_with(context, journal, &caller, &lineage, change, options);
     }
     let change = enact::write_entry_meta(context, &mut journal, entry, &command.meta);
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
