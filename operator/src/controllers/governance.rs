@@ -60,6 +60,21 @@ pub(super) fn approve_hint<K: Resource<DynamicType = ()>>(object: &K) -> String 
     )
 }
 
+/// Says who must do what, if the `pending` change of `object` waits for the new root admins to turn review on.
+pub(super) fn describe_new_admins<K: Resource<DynamicType = ()>>(
+    object: &K,
+    pending: &PendingGovernance,
+) -> Option<String> {
+    let awaited = pending.awaited_admins.as_ref()?;
+    Some(format!(
+        "{awaited}. To approve publish request {}, digest {}: {}. Until then review is off, and the owner can correct the \
+         names",
+        pending.request_id,
+        pending.digest,
+        approve_hint(object)
+    ))
+}
+
 /// Returns the commands that submit the `ConfigSet` `name` again, with the plugin and without it.
 pub(super) fn resubmit_commands(namespace: &str, name: &str) -> String {
     format!(

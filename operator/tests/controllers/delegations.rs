@@ -47,7 +47,7 @@ impl TenantNamespace<'_> {
     }
 }
 
-async fn approve_pending(world: &World, reviewer: &str) {
+pub(crate) async fn approve_pending(world: &World, reviewer: &str) {
     let waiting = world.wait_cluster("GovernancePending", "True").await;
     let pending = waiting.status.clone().unwrap_or_default().governance;
     let id = waiting.uid().expect("it is stored");

@@ -5,6 +5,7 @@ use confman_operator_testing::api::has_condition;
 use confman_operator_testing::wait::{ensure, eventually};
 use serde_json::json;
 
+use crate::delegations::approve_pending;
 use crate::world::World;
 
 const OWNER: &str = "system:admin";
@@ -33,6 +34,18 @@ async fn owner_publishes_alone_until_review_is_on() {
     world
         .change_cluster(OWNER, json!({"rootAdmins": ["user:ada", "user:bob"]}))
         .await;
+    for (admin, awaited) in [
+        ("ada", "2 people out of user:ada, user:bob"),
+        ("bob", "1 more person out of user:bob"),
+    ] {
+        eventually("the new admins are awaited", async || {
+            let conditions = world.cluster().await.status.unwrap_or_default().conditions;
+            let is_awaited = conditions.iter().any(|it| it.message.contains(awaited));
+            ensure(is_awaited && has_condition(&conditions, REVIEW_OFF, "True"), conditions)
+        })
+        .await;
+        approve_pending(&world, admin).await;
+    }
     eventually("review is on", async || {
         let conditions = world.cluster().await.status.unwrap_or_default().conditions;
         let unwanted = [REVIEW_OFF, "GovernanceDiffers", "GovernancePending", "Stalled"];

@@ -93,18 +93,19 @@ async fn review_is_turned_on_once_and_the_new_admin_can_approve() {
         3,
         &["not a person"],
     );
+    // The name waits for approval, which `--yes` then skips.
     as_owner(
         terminal,
         "enable-review --admins dan",
-        2,
-        &["cannot be undone", "--yes"],
+        0,
+        &["demo-root-admins-reviewer created", "Review is still off"],
     );
     let by_editor = terminal.capture("kubectl confman enable-review --admins ada --yes");
     assert_shows(&by_editor, 3, &["Ask the owner"]);
 
     let enable = "enable-review --admins dan --yes";
     let shown = [
-        "demo-root-admins-reviewer created",
+        "three days",
         "Review is on.",
         "No ConfigMap accepts deploys",
         r#"admins: ["dan"]"#,
@@ -130,6 +131,45 @@ async fn review_is_turned_on_once_and_the_new_admin_can_approve() {
     as_owner(terminal, "submit shop/limit 1", 0, &["0 of 1 approvals"]);
     let approved = terminal.capture_confirmed("kubectl confman approve --context dan");
     assert_shows(&approved, 0, &["published as version 1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn misspelt_admin_is_corrected_and_review_turns_on_with_the_approval() {
+    let cluster = start_owned_shop().await;
+    let terminal = &cluster.terminal();
+    let awaited = "approved by 1 more person out of user:dann";
+    as_owner(
+        terminal,
+        "enable-review --admins dann",
+        0,
+        &["Review is still off", awaited],
+    );
+    as_owner(terminal, "status", 0, &[awaited, "approve cluster/demo"]);
+    as_owner(terminal, "submit shop/limit 1", 0, &["published as version 1"]);
+
+    as_owner(terminal, "enable-review --admins dan", 0, &["out of user:dan."]);
+    let clusters = cluster.world.api::<ConfmanCluster>("admin").await;
+    assert_eq!(clusters.must_get("demo").await.spec.root_admins, ["user:dan"]);
+    let approved = terminal.capture_confirmed("kubectl confman approve cluster/demo --context dan");
+    assert_shows(&approved, 0, &["user:dan becomes admin of /"]);
+    assert!(!approved.0.contains("do not show"), "{}", approved.0);
+
+    as_owner(terminal, "enable-review", 0, &["Review is on."]);
+    as_owner(terminal, "submit shop/limit 2", 0, &["0 of 1 approvals"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn patch_by_the_released_plugin_turns_review_on_at_once() {
+    let cluster = start_owned_shop().await;
+    let patch = r#"kubectl --context platform patch confmancluster demo --field-manager kubectl-confman --type merge \
+        -p '{"spec": {"rootAdmins": ["user:dan"]}}'"#;
+    let terminal = &cluster.terminal();
+    assert_shows(&terminal.capture(patch), 0, &["patched"]);
+    eventually("review is on", async || {
+        let status = as_owner(terminal, "status", 0, &[]);
+        ensure(!status.contains("Review is"), status)
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

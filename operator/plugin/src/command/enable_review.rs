@@ -1,4 +1,4 @@
-//! `enable-review`: adds root admins to a cluster that one owner runs, which makes the nodes turn review on for good.
+//! `enable-review`: adds root admins to a cluster that one owner runs, which turns review on for good once they approve.
 //!
 //! The roles are bound before `spec.rootAdmins` changes, so an interrupted run never leaves admins who cannot approve.
 //! Once review is on, a run only brings the roles up to date.
@@ -9,6 +9,8 @@ mod report;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+use confman_api::access::Role;
+use confman_api::ids::NamespacePath;
 use confman_api::principal::Principal;
 use confman_crds::ConfmanCluster;
 use kube::ResourceExt as _;
@@ -23,20 +25,23 @@ use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
 use crate::objects::held::list_all_namespaces;
 use crate::objects::ownership::is_review_off;
-use crate::output::{confirm, print_notice, write};
+use crate::output::{print_notice, write};
 use crate::request::outcome::{TimeoutArgs, WaitStep, watch_until};
 
 /// A write conflicts whenever the operator updates the cluster's status.
 const MAX_ATTEMPTS: usize = 5;
+/// The reason of the condition `GovernancePending` while approvals are missing.
+const WAITING_FOR_REVIEWS: &str = "WaitingForReviews";
 
 /// Arguments of `enable-review`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct EnableReview {
     /// The root admins to add, as `kubectl auth whoami` prints their names, or `group:NAME`. Name two people if the owner
-    /// is a shared login. Once review is on, leave this out to update the root admins' Kubernetes roles.
+    /// is a shared login. They replace any whose approval is still awaited. Once review is on, leave this out to update the root admins' Kubernetes roles.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = admins::parse)]
     admins: Vec<Principal>,
-    /// Do not prompt.
+    /// Turn review on at once, without waiting for the new admins to approve. If one of them then cannot approve, nothing
+    /// can be published until `confman-node recover-admins` has run its three days.
     #[arg(short, long)]
     yes: bool,
     #[command(flatten)]
@@ -51,9 +56,16 @@ pub(crate) async fn run(connection: &Connection, args: &EnableReview) -> Result<
     // The condition `ReviewOff` is also absent while a new cluster starts, so the nodes are asked.
     let nodes = Box::pin(NodeConnection::for_cluster(connection, &cluster, None)).await?;
     let owner = nodes.whoami().await?.cluster_owner;
+    let mut desired = cluster.clone();
     if let Some(owner) = &owner {
         check_caller(connection, &cluster, owner).await?;
-        admins::check_enough(&cluster, &args.admins)?;
+        if !args.admins.is_empty() {
+            let in_force = read_root_admins(&nodes).await?;
+            let is_in_force = |subject: &String| Principal::parse(subject).is_ok_and(|admin| in_force.contains(&admin));
+            desired.spec.root_admins.retain(is_in_force);
+        }
+        admins::check_enough(&desired, &args.admins)?;
+        desired.spec.root_admins = admins::listed_with(&desired, &args.admins);
     } else {
         admins::check_none_is_new(&cluster, &args.admins)?;
         admins::check_in_effect(&cluster)?;
@@ -66,11 +78,19 @@ pub(crate) async fn run(connection: &Connection, args: &EnableReview) -> Result<
     teams.remove(&home.namespace);
 
     if owner.is_some() {
-        *cluster = Box::pin(turn_on(&home, &cluster, &teams, args)).await?;
+        *cluster = Box::pin(turn_on(&home, &desired, &teams, args)).await?;
     } else {
-        Box::pin(add_admins(&home, &cluster, &teams, &[])).await?;
+        Box::pin(write_admins(&home, &desired, &teams, false)).await?;
     }
     write(&report::render_result(&cluster, &objects))
+}
+
+async fn read_root_admins(nodes: &NodeConnection) -> Result<BTreeSet<Principal>, Failure> {
+    let roles = nodes.client.get_roles(&NamespacePath::root()).await;
+    let roles = roles.map_err(|error| nodes.to_failure("read the root admins", &error))?;
+    Ok(roles
+        .and_then(|mut roles| roles.remove(&Role::Admin))
+        .unwrap_or_default())
 }
 
 async fn check_caller(connection: &Connection, cluster: &ConfmanCluster, owner: &Principal) -> Result<(), Failure> {
@@ -85,48 +105,43 @@ async fn check_caller(connection: &Connection, cluster: &ConfmanCluster, owner: 
     )))
 }
 
-/// Asks, adds the admins, and returns the cluster once review is on.
+/// Lists the admins, and returns the cluster once review is on or waits for their approval.
 async fn turn_on(
     home: &Connection,
-    cluster: &ConfmanCluster,
+    desired: &ConfmanCluster,
     teams: &BTreeSet<String>,
     args: &EnableReview,
 ) -> Result<ConfmanCluster, Failure> {
-    let name = cluster.name_any();
-    print_notice(&report::render_plan(cluster, &args.admins, teams));
-    if !args.yes && !confirm("Turn review on, for good?", "Check the names above, then add --yes")? {
-        return Err(FailureKind::Rejected.with_message("nothing was changed, and review is still off"));
-    }
-    Box::pin(add_admins(home, cluster, teams, &args.admins)).await?;
+    let name = desired.name_any();
+    print_notice(&report::render_plan(desired, teams, args.yes));
+    Box::pin(write_admins(home, desired, teams, args.yes)).await?;
 
     let generation = home.get::<ConfmanCluster>(&name).await?.metadata.generation;
-    let inspect = |current: &ConfmanCluster| inspect_cluster(current, generation);
+    let inspect = |current: &ConfmanCluster| inspect_cluster(current, generation, args.yes);
     let outcome = Box::pin(watch_until(home, &name, "status", Some(args.wait.timeout), inspect)).await?;
     Ok(outcome.object)
 }
 
-/// Binds the roles of all root admins, including `added`, and then lists those in the spec.
-async fn add_admins(
+/// Binds the roles of the `desired` root admins, and then lists them in the spec.
+async fn write_admins(
     home: &Connection,
-    confirmed: &ConfmanCluster,
+    desired: &ConfmanCluster,
     teams: &BTreeSet<String>,
-    added: &[Principal],
+    is_immediate: bool,
 ) -> Result<(), Failure> {
-    let name = confirmed.name_any();
-    let mut desired = Box::new(confirmed.clone());
-    desired.spec.root_admins = admins::listed_with(confirmed, added);
+    let name = desired.name_any();
     for _ in 0..MAX_ATTEMPTS {
         let mut writes = Vec::new();
         for namespace in std::iter::once(&home.namespace).chain(teams) {
-            let bindings = Box::pin(admin_bindings_in(home, namespace, &desired)).await?;
+            let bindings = Box::pin(admin_bindings_in(home, namespace, desired)).await?;
             writes.extend(bindings.iter().filter_map(AdminBinding::write));
         }
         let current = Box::new(home.get::<ConfmanCluster>(&name).await?);
         // Another edit may have turned review on, and would be stamped in the caller's name.
-        if current.metadata.generation != confirmed.metadata.generation {
+        if current.metadata.generation != desired.metadata.generation {
             break;
         }
-        writes.extend(admins::patch(&current, added).map(Write::Patch));
+        writes.extend(admins::patch(&current, &desired.spec.root_admins, is_immediate).map(Write::Patch));
         if Box::pin(write_all(home, &writes)).await? {
             return Ok(());
         }
@@ -134,8 +149,8 @@ async fn add_admins(
     Err(FailureKind::Runtime.with_message(format!("ConfmanCluster {name} changed meanwhile.\nRun this again")))
 }
 
-/// Ends the wait once the nodes have applied or refused the spec of `generation`.
-fn inspect_cluster(cluster: &ConfmanCluster, generation: Option<i64>) -> WaitStep {
+/// Ends the wait once the nodes have applied or refused the spec of `generation`, or wait for the new admins.
+fn inspect_cluster(cluster: &ConfmanCluster, generation: Option<i64>, is_immediate: bool) -> WaitStep {
     let is_applied = cluster.metadata.generation >= generation && cluster.is_applied();
     if is_applied && !is_review_off(cluster) {
         return ControlFlow::Break(Ok(String::new()));
@@ -148,7 +163,11 @@ fn inspect_cluster(cluster: &ConfmanCluster, generation: Option<i64>) -> WaitSte
             stalled.message
         ))));
     }
-    let obstacle = current("GovernancePending").or_else(|| current("GovernanceDiffers"));
+    let pending = current("GovernancePending");
+    if !is_immediate && pending.is_some_and(|it| it.reason == WAITING_FOR_REVIEWS) {
+        return ControlFlow::Break(Ok(String::new()));
+    }
+    let obstacle = pending.or_else(|| current("GovernanceDiffers"));
     let why = obstacle.map_or("the operator has yet to relay the change", |it| it.message.as_str());
     ControlFlow::Continue(format!("review is still off: {why}"))
 }

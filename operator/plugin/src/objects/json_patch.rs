@@ -17,6 +17,8 @@ pub(crate) struct JsonPatch {
     pub(crate) namespace: String,
     pub(crate) name: String,
     pub(crate) operations: Vec<Value>,
+    /// `None` for the default, which Confman's own objects keep, so that Git still decides their whole spec.
+    pub(crate) field_manager: Option<&'static str>,
     resource_version: Option<String>,
 }
 
@@ -29,17 +31,13 @@ impl JsonPatch {
     /// Like `new`, for an object whose kind is known only at run time.
     pub(crate) fn for_resource(resource: ApiResource, object: &impl Resource, operations: Vec<Value>) -> Option<Self> {
         (!operations.is_empty()).then(|| Self {
+            field_manager: (resource.group != "confman.io").then_some(FIELD_MANAGER),
             resource,
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             operations,
             resource_version: object.resource_version(),
         })
-    }
-
-    /// Confman's own objects keep the default, so that Git still decides their whole spec.
-    fn field_manager(&self) -> Option<String> {
-        (self.resource.group != "confman.io").then(|| FIELD_MANAGER.to_owned())
     }
 
     /// The command may run much later, so its `test` operations guard it rather than the object's version.
@@ -49,7 +47,7 @@ impl JsonPatch {
             shell_quote(&self.namespace),
             self.resource.kind.to_lowercase(),
             shell_quote(&self.name),
-            self.field_manager()
+            self.field_manager
                 .map(|name| format!(" --field-manager {name}"))
                 .unwrap_or_default(),
             shell_quote(&json!(self.operations).to_string())
@@ -64,7 +62,7 @@ impl JsonPatch {
         let patch = Patch::Json::<()>(serde_json::from_value(json!(operations)).map_err(kube::Error::SerdeError)?);
         let params = PatchParams {
             dry_run,
-            field_manager: self.field_manager(),
+            field_manager: self.field_manager.map(str::to_owned),
             ..PatchParams::default()
         };
         let api = Api::<DynamicObject>::namespaced_with(client.clone(), &self.namespace, &self.resource);

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use confman_api::client::OperatorClient;
+use confman_api::cluster_version::Feature;
 use confman_api::digest::Digest;
 use confman_api::internal::{ClusterGovernance, ClusterGovernanceStatus, GovernCluster, Rejection};
 use confman_api::principal::Principal;
@@ -19,7 +20,9 @@ use serde_json::json;
 use super::identity;
 use super::members::has_quorum;
 use super::model::Observed;
-use crate::controllers::governance::{approve_hint, relay_reviews, restamp_hint, with_restamp_hint};
+use crate::controllers::governance::{
+    approve_hint, describe_new_admins, relay_reviews, restamp_hint, with_restamp_hint,
+};
 use crate::error::{Error, with_causes};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::reason::{Cause, Reason};
@@ -187,7 +190,11 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
         return Plan::NoChange;
     }
     match stored_stamp(cluster).filter(|stamp| Some(signed_digest(stamp)) != live.governance_stamp) {
-        Some(stamp) => Plan::Submit(Box::new(GovernCluster { governance, stamp })),
+        Some(stamp) => Plan::Submit(Box::new(GovernCluster {
+            governance,
+            stamp,
+            is_immediate: version >= Feature::ProvenAdmins.version() && identity::wants_review_at_once(cluster),
+        })),
         None => Plan::Drifted(differing_fields(&governance, &live.governance)),
     }
 }
@@ -283,6 +290,13 @@ impl GovernanceResult {
             return Some(cause.condition(GOVERNANCE_PENDING, "True"));
         }
         if let Some(pending) = &self.live.pending {
+            if let Some(message) = describe_new_admins(cluster, pending) {
+                return Some(
+                    Reason::WaitingForReviews
+                        .with(message)
+                        .condition(GOVERNANCE_PENDING, "True"),
+                );
+            }
             if self.is_review_off() {
                 let message = format!(
                     "{}: this needs no approval, and applies once no freeze holds it",
@@ -352,7 +366,11 @@ mod tests {
             key_id: "k1".to_owned(),
             signature: Vec::new(),
         };
-        GovernCluster { governance, stamp }
+        GovernCluster {
+            governance,
+            stamp,
+            is_immediate: false,
+        }
     }
 
     fn result_with_stamp(active_stamp: Option<Digest>) -> GovernanceResult {

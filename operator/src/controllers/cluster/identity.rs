@@ -1,7 +1,7 @@
 //! The `IdentityRules` and `ReviewOff` conditions: whether the cluster ensures that a second person approves.
 
 use confman_api::internal::ClusterGovernanceStatus;
-use confman_crds::{ConfmanCluster, REVIEW_OFF};
+use confman_crds::{ConfmanCluster, ENABLE_REVIEW_ANNOTATION, REVIEW_OFF};
 use confman_translate::admins_warning;
 use kube::ResourceExt as _;
 
@@ -9,6 +9,8 @@ use crate::reason::Reason;
 use crate::runtime::conditions::ConditionSpec;
 
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
+/// The field manager with which `enable-review` of release 0.7 writes `spec.rootAdmins`. It expects an immediate effect.
+const RELEASED_PLUGIN: &str = "kubectl-confman";
 
 pub(super) fn rules_condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> ConditionSpec {
     let Some(preset) = live.governance.identity.preset else {
@@ -40,6 +42,17 @@ pub(super) fn review_off_condition(live: &ClusterGovernanceStatus) -> Option<Con
          --admins NAME,NAME"
     );
     Some(Reason::HasOwner.with(message).condition(REVIEW_OFF, "True"))
+}
+
+/// Returns whether the writer of `spec.rootAdmins` wants review on without waiting for those admins to approve.
+pub(super) fn wants_review_at_once(cluster: &ConfmanCluster) -> bool {
+    let is_annotated = cluster.annotations().get(ENABLE_REVIEW_ANNOTATION) == Some(&cluster.spec.root_admins.join(","));
+    let is_by_released_plugin = cluster.managed_fields().iter().any(|entry| {
+        let fields = entry.fields_v1.as_ref();
+        entry.manager.as_deref() == Some(RELEASED_PLUGIN)
+            && fields.is_some_and(|fields| fields.0.pointer("/f:spec/f:rootAdmins").is_some())
+    });
+    is_annotated || is_by_released_plugin
 }
 
 /// Returns the message that blocks a bootstrap on EKS if the spec has no identity preset. With the default preset,

@@ -13,7 +13,7 @@ use kube::{Resource as _, ResourceExt as _};
 use super::inventory;
 use super::model::{ClusterView, DeclareResult, Observed, Plan, is_ready_and_current};
 use super::sync::{CONDITIONS_KEPT_ON_REJECTION, SYNC_CONDITIONS, SyncResult, is_stalling_condition};
-use crate::controllers::governance::{approve_hint, with_restamp_hint};
+use crate::controllers::governance::{approve_hint, describe_new_admins, with_restamp_hint};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::describe_missing;
@@ -215,6 +215,10 @@ fn pending_cause(
         let PendingGovernance { digest, loosens, .. } = pending;
         format!(": {loosens}, digest {digest}")
     });
+    let pending = synced.live.as_ref().and_then(|live| live.governance.as_ref());
+    if let Some(message) = pending.and_then(|pending| describe_new_admins(object, pending)) {
+        return Reason::WaitingForReviews.with(message);
+    }
     let mut parts = vec![format!(
         "{} would be governed less strictly{}. Another admin of it and one of its parent must approve publish request \
          {request}: {}; until then only its tightenings apply",

@@ -243,5 +243,9 @@ fn enable_review(world: &World) -> Command {
         ..world.governance_statement(OWNER, "/", "main", &Governance::inherited())
     };
     let stamp = sign(statement, KEY);
-    Command::GovernCluster(GovernCluster { governance, stamp })
+    Command::GovernCluster(GovernCluster {
+        governance,
+        stamp,
+        is_immediate: true,
+    })
 }

@@ -2,14 +2,16 @@
 
 use confman_api::ownership::are_two_people;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
-use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION};
+use confman_crds::{ConfmanCluster, ENABLE_REVIEW_ANNOTATION, GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE};
 use confman_translate::cluster_governance;
 use kube::ResourceExt as _;
 
 use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
-use crate::objects::json_patch::{JsonPatch, add};
+use crate::objects::json_patch::{JsonPatch, add, set_annotation};
 
+/// Not the plugin's default, which tells the operator that a plugin of release 0.7 expects an immediate effect.
+const FIELD_MANAGER: &str = "kubectl-confman-enable-review";
 const NAME_PEOPLE: &str = "Name personal logins, as `kubectl auth whoami` prints them for each person: --admins ada,bob. \
      If everyone shares one kubeconfig, first give two people their own";
 
@@ -53,7 +55,7 @@ pub(super) fn check_enough(cluster: &ConfmanCluster, added: &[Principal]) -> Res
 
 /// Once review is on, a new admin needs an approval like any other loosening.
 pub(super) fn check_none_is_new(cluster: &ConfmanCluster, added: &[Principal]) -> Result<(), Failure> {
-    if patch(cluster, added).is_none() {
+    if listed_with(cluster, added) == cluster.spec.root_admins {
         return Ok(());
     }
     let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
@@ -88,11 +90,22 @@ pub(super) fn listed_with(cluster: &ConfmanCluster, added: &[Principal]) -> Vec<
     listed
 }
 
-/// Returns `None` if the spec has all of `added`.
-pub(super) fn patch(cluster: &ConfmanCluster, added: &[Principal]) -> Option<JsonPatch> {
-    let listed = listed_with(cluster, added);
-    let operation = (listed != cluster.spec.root_admins).then(|| add("/spec/rootAdmins", &listed));
-    JsonPatch::new(cluster, Vec::from_iter(operation))
+/// Sets `spec.rootAdmins` to `listed`. Returns `None` if there is nothing to change.
+pub(super) fn patch(cluster: &ConfmanCluster, listed: &[String], is_immediate: bool) -> Option<JsonPatch> {
+    let mut operations = Vec::new();
+    if listed != cluster.spec.root_admins {
+        operations.push(add("/spec/rootAdmins", listed));
+    }
+    if is_immediate {
+        operations.push(set_annotation(cluster, ENABLE_REVIEW_ANNOTATION, &listed.join(",")));
+        // A request for the same names may be waiting, and only a new stamp replaces it.
+        if cluster.annotations().contains_key(GOVERNANCE_STAMP_ANNOTATION) {
+            operations.push(set_annotation(cluster, GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE));
+        }
+    }
+    let mut patch = JsonPatch::new(cluster, operations)?;
+    patch.field_manager = Some(FIELD_MANAGER);
+    Some(patch)
 }
 
 #[cfg(test)]

@@ -8,32 +8,33 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use crate::objects::json_patch::{self, JsonPatch};
-use crate::objects::ownership::machine_notice;
+use crate::objects::ownership::{awaited_approval, machine_notice};
 use crate::text::{comma_separated, sanitize};
 
-pub(super) fn render_plan(cluster: &ConfmanCluster, added: &[Principal], teams: &BTreeSet<String>) -> String {
-    let (home, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
-    let mut lines = vec![format!(
-        "New root admins of {home}/{name}: {}\n\
+pub(super) fn render_plan(desired: &ConfmanCluster, teams: &BTreeSet<String>, is_immediate: bool) -> String {
+    let (home, name) = (desired.namespace().unwrap_or_default(), desired.name_any());
+    let risk = if is_immediate {
+        "With --yes, nobody proves that they can approve. If a name is wrong, nothing can be published until \
+         `confman-node recover-admins` has run its three days."
+    } else {
+        "Until the new admins approve, review stays off, and running this again corrects the names."
+    };
+    sanitize(&format!(
+        "Root admins of {home}/{name}: {}\n\
          They get Confman's roles in these Kubernetes namespaces: {}\n\
-         Every request will need another person's approval. Standby and scheduled changes that nobody approved return to review.\n\
-         This cannot be undone, and correcting a name needs an approval too. Check that each of them can log in.",
-        comma_separated(added),
+         With review on, every request needs another person's approval, and that cannot be undone. Standby and scheduled \
+         changes that nobody approved return to review.\n{risk}",
+        comma_separated(&desired.spec.all_root_admins()),
         comma_separated(std::iter::once(&home).chain(teams))
-    )];
-    if !cluster.spec.root_admins.is_empty() {
-        lines.push(
-            "If Helm, Argo CD or Flux applies spec.rootAdmins, it may try to set the list back. Add the new \
-             admins there too."
-                .to_owned(),
-        );
-    }
-    sanitize(&lines.join("\n"))
+    ))
 }
 
 pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace]) -> String {
     let deploys: Vec<_> = objects.iter().flat_map(describe_deploys).collect();
-    let mut parts = vec!["Review is on.\n".to_owned()];
+    let mut parts = vec![match awaited_approval(cluster) {
+        Some(awaited) => format!("Review is still off: {awaited}.\n"),
+        None => "Review is on.\n".to_owned(),
+    }];
     parts.push(if deploys.is_empty() {
         "No ConfigMap accepts deploys.\n".to_owned()
     } else {
@@ -56,8 +57,8 @@ pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace
     );
     if cluster.spec.owner.is_some() {
         parts.push(format!(
-            "So that a rebuilt or restored cluster has review on too, commit this beside cluster.owner in the Helm \
-             values (without Helm, commit spec.rootAdmins):\n  cluster:\n    {}\n",
+            "Once review is on, keep a deployer from setting the list back, and a restore from turning review off. Commit \
+             this beside cluster.owner in the Helm values (without Helm, commit spec.rootAdmins):\n  cluster:\n    {}\n",
             helm_value(&cluster.spec.root_admins)
         ));
     }
@@ -144,20 +145,6 @@ mod tests {
                 describe_workflow(&serde_json::from_value(object).expect("a namespace")).len(),
                 count
             );
-        }
-    }
-
-    #[test]
-    fn plan_warns_of_a_deployer_only_if_admins_are_listed() {
-        for (admins, warns) in [(json!([]), false), (json!(["key:ci"]), true)] {
-            let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": "demo"},
-                "spec": {"image": "node", "owner": "user:ada", "rootAdmins": admins}});
-            let text = render_plan(
-                &serde_json::from_value(cluster).expect("a cluster"),
-                &[],
-                &BTreeSet::new(),
-            );
-            assert_eq!(text.contains("set the list back"), warns, "{text}");
         }
     }
 }
