@@ -19,6 +19,7 @@ use crate::principal::Principal;
 pub use crate::compat::identity::*;
 pub use certificates::{is_spiffe_subject, spiffe_subject};
 pub use forge::{Forge, ForgeKind};
+pub(crate) use names::has_timestamped_session;
 pub use people::{NonPersonReason, aws_session_user};
 pub use validate::IdentityError;
 

@@ -38,3 +38,13 @@ pub(crate) fn find_conflict(admins: &[&Principal], identity: &Identity) -> Optio
         format!("review needs two people, and the owner {owner} does not count as one; add a second personal account")
     })
 }
+
+/// Explains why `owner` would lose the cluster when their credentials are renewed, and how to get a name that lasts.
+pub fn find_unstable_owner(owner: &Principal) -> Option<String> {
+    crate::identity::has_timestamped_session(&owner.name).then(|| {
+        format!(
+            "{owner} has a generated AWS session name, which changes when the credentials are renewed; set \
+             role_session_name in the AWS profile, and use the name that `kubectl auth whoami` then prints"
+        )
+    })
+}

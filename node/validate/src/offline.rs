@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use confman_core::apply::{Transition, assumed};
 use confman_core::cluster::NEWEST_VERSION;
+use confman_core::cluster_version::Feature;
 use confman_core::delegation::Delegations;
 use confman_core::entry::EntryMeta;
 pub use confman_core::folder_owner::folder_paths;
@@ -27,9 +28,11 @@ use confman_core::namespace::{
     Claim, HistoryRetention, NamespaceSettings, SchemaReference, Workflow, governance_digest,
 };
 use confman_core::outcome::{Outcome, Rejection};
+use confman_core::ownership::find_unstable_owner;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{
-    Command, DeclareNamespace, InitialiseCluster, Precondition, PutSchema, SubmitRequest, UpdateEntryMetadata,
+    Command, DeclareNamespace, InitialiseCluster, Precondition, PutSchema, RaiseClusterVersion, SubmitRequest,
+    UpdateEntryMetadata,
 };
 use confman_core::publish_request::{PublishRequest, RequestSpec, spec_digest};
 use confman_core::schema::Violation;
@@ -94,6 +97,13 @@ impl Cluster {
             host,
             author,
         };
+        // The manifests may be those of a cluster that got its owner before such names were refused.
+        let is_upgraded = settings.identity.owner.as_ref().and_then(find_unstable_owner).is_some();
+        let initial_version = if is_upgraded {
+            Feature::UnreviewedRequests.version()
+        } else {
+            NEWEST_VERSION
+        };
         cluster.run(Command::InitialiseCluster(InitialiseCluster {
             cluster_id: cluster.id.clone(),
             kubernetes_namespace: settings.kubernetes_namespace,
@@ -104,8 +114,11 @@ impl Cluster {
             stamp_key: None,
             identity: settings.identity,
             delegations: settings.delegations,
-            initial_version: Some(NEWEST_VERSION),
+            initial_version: Some(initial_version),
         }))?;
+        if is_upgraded {
+            cluster.run(Command::RaiseClusterVersion(RaiseClusterVersion { to: NEWEST_VERSION }))?;
+        }
         Ok(cluster)
     }
 

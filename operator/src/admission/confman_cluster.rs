@@ -14,10 +14,15 @@ use super::state::Admission;
 use crate::runtime::conditions;
 use confman_translate as translate;
 
-/// Removes any stamp carried over from an exported cluster's manifest, because that stamp does not name the new
-/// object's creator.
+/// Checks the owner. Removes any stamp carried over from an exported cluster's manifest, because that stamp does not
+/// name the new object's creator.
 pub(super) fn on_create(request: &AdmissionRequest<'_>) -> AdmissionResult {
-    let new: PartialObjectMeta<ConfmanCluster> = parse(require_object(request.object)?)?;
+    let object = require_object(request.object)?;
+    // A malformed spec is left to the API server's validation, which comes later.
+    if let Ok(cluster) = parse::<ConfmanCluster>(object) {
+        translate::check_new_owner(&cluster.spec)?;
+    }
+    let new: PartialObjectMeta<ConfmanCluster> = parse(object)?;
     Ok(governance::remove_stamp(&new.metadata))
 }
 

@@ -160,6 +160,22 @@ async fn cluster_with_single_human_admin_warns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn generated_session_name_is_denied_as_owner_only_of_a_new_cluster() {
+    let world = World::new().await;
+    let owner = "user:kubernetes/arn:aws:sts::1:assumed-role/Dev/botocore-session-1798900000";
+    let new = json!({"replicas": 1, "owner": owner});
+    let created = world.create("platform", "confmanclusters", "new", new).await;
+    assert_denied(created, "set role_session_name");
+
+    let existing = json!({"replicas": 1, "owner": owner, "adoptClusterId": uuid::Uuid::new_v4().to_string()});
+    let adopted = world.create("platform", "confmanclusters", "old", existing).await;
+    adopted.expect("an existing cluster keeps its owner");
+    let api = world.api::<ConfmanCluster>("platform").await;
+    let edit = json!({"spec": {"identity": {"preset": "EKS"}}});
+    api.merge("old", &edit).await.expect("its spec can change");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn stamping_200_groups_requires_cluster_version_2() {
     let world = World::new().await;
     let mut groups: Vec<_> = (0..200)

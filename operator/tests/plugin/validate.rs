@@ -369,6 +369,15 @@ fn name_that_kubernetes_refuses_is_an_error() {
 }
 
 #[test]
+fn existing_cluster_with_a_generated_owner_is_valid() {
+    let spec = json!({"image": "node", "owner": "user:botocore-session-1798900000"});
+    let manifests = object("ConfmanCluster", "demo", &spec) + &namespace("/shop", json!({}));
+    let checkout = Checkout::new();
+    checkout.write("c.yaml", manifests);
+    checkout.check("-f c.yaml", 0, &[]);
+}
+
+#[test]
 fn change_needs_no_review_with_an_owner_or_without_approvers() {
     let cluster = |admins: &[&str]| {
         let spec = json!({"image": "node", "owner": "user:kubernetes-admin", "rootAdmins": admins});

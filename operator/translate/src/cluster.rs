@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{ClusterGovernance, Delegations};
 use confman_api::namespace::{HistoryRetention, OmittedFields, Workflow};
-use confman_api::ownership::are_two_people;
+use confman_api::ownership::{are_two_people, find_unstable_owner};
 use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::{ConfmanClusterSpec, Delegation};
 
@@ -30,6 +30,23 @@ pub fn initial_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance
     let mut governance = cluster_governance(spec)?;
     governance.identity.owner = parse_owner(spec)?;
     Ok(governance)
+}
+
+/// Refuses an owner whom the nodes would not appoint. With existing data or two people, `spec.owner` appoints nobody.
+pub fn check_new_owner(spec: &ConfmanClusterSpec) -> Result<(), FieldError> {
+    if spec.restore_from.is_some() || spec.adopt_cluster_id.is_some() || names_two_people(spec) {
+        return Ok(());
+    }
+    // The cluster's status reports a subject that cannot be parsed.
+    let owner = parse_owner(spec).ok().flatten();
+    match owner.as_ref().and_then(find_unstable_owner) {
+        Some(detail) => Err(FieldError::new("spec.owner", detail)),
+        None => Ok(()),
+    }
+}
+
+fn names_two_people(spec: &ConfmanClusterSpec) -> bool {
+    cluster_governance(spec).is_ok_and(|it| are_two_people(&it.root_admins, &it.identity.with_defaults()))
 }
 
 fn parse_owner(spec: &ConfmanClusterSpec) -> Result<Option<Principal>, FieldError> {
@@ -118,6 +135,21 @@ mod tests {
         assert_eq!(cluster_governance(&owned), cluster_governance(&listed));
         let wrong = cluster_governance(&spec(json!({"owner": "group:admins"}))).expect_err("a group");
         assert!(wrong.to_string().starts_with("spec.owner: "), "{wrong}");
+    }
+
+    #[test]
+    fn generated_session_name_is_refused_only_if_it_would_become_the_owner() {
+        let owner = "user:kubernetes/arn:aws:sts::1:assumed-role/Dev/botocore-session-1798900000";
+        let refusal = check_new_owner(&spec(json!({"owner": owner}))).expect_err("a name that expires");
+        assert!(refusal.detail.contains("set role_session_name"), "{refusal}");
+        for fields in [
+            json!({"owner": "user:kubernetes/arn:aws:sts::1:assumed-role/Dev/ada"}),
+            json!({"owner": owner, "rootAdmins": ["user:ada", "user:bob"]}),
+            json!({"owner": owner, "adoptClusterId": "c1"}),
+            json!({"owner": owner, "restoreFrom": {"source": {"url": "s3://old"}}}),
+        ] {
+            assert!(check_new_owner(&spec(fields.clone())).is_ok(), "{fields}");
+        }
     }
 
     #[test]

@@ -53,7 +53,7 @@ const SHARED_ADMIN_PATTERNS: &[Pattern] = &compile([
     "arn:aws*:iam::*:root",
 ]);
 
-/// Lower-case patterns of the session names that AWS tools generate.
+/// Lower-case patterns of the session names that AWS tools generate. The chart repeats those that end in a timestamp.
 const GENERATED_SESSION_PATTERNS: &[Pattern] = &compile([
     "eksgettokenauth",
     "botocore-session-*",
@@ -131,6 +131,15 @@ pub(super) fn is_shared_admin(name: &str) -> bool {
     matches_any(SHARED_ADMIN_PATTERNS, name)
 }
 
+/// Returns whether `name` ends in an AWS session name that has the time at which the credentials were issued.
+pub(crate) fn has_timestamped_session(name: &str) -> bool {
+    let session = name.rsplit(['/', ':', '#']).next().unwrap_or(name);
+    let ends_in_number = session.ends_with(|last: char| last.is_ascii_digit());
+    // A bare number is a timestamp only in an ARN: some issuers give people numeric IDs.
+    (ends_in_number && matches_any(GENERATED_SESSION_PATTERNS, session))
+        || AssumedRole::parse(name).is_some_and(|role| role.is_timestamp())
+}
+
 pub(super) fn is_ci_issuer(url: &str) -> bool {
     CI_ISSUERS.iter().any(|pattern| glob_matches(pattern, url))
 }
@@ -195,11 +204,14 @@ impl<'a> AssumedRole<'a> {
     pub(super) fn has_personal_name(&self) -> bool {
         let instance = self.session.strip_prefix("i-");
         let is_instance = instance.is_some_and(|id| id.len() >= 8 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));
-        let is_timestamp = self.session.len() >= 19 && self.session.bytes().all(|byte| byte.is_ascii_digit());
         is_session_name(self.session)
             && !is_instance
-            && !is_timestamp
+            && !self.is_timestamp()
             && !matches_any(GENERATED_SESSION_PATTERNS, self.session)
+    }
+
+    fn is_timestamp(&self) -> bool {
+        self.session.len() >= 19 && self.session.bytes().all(|byte| byte.is_ascii_digit())
     }
 }
 

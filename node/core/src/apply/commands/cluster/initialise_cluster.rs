@@ -11,12 +11,12 @@ use crate::apply::governance::stamp_key;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::cluster::{ClusterRecord, FIRST_VERSION};
-use crate::cluster_version::BindingVersion;
+use crate::cluster_version::{BindingVersion, Feature};
 use crate::ids::NamespacePath;
 use crate::log_time::TimeResets;
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, Workflow};
 use crate::outcome::{Outcome, Rejection};
-use crate::ownership::{are_two_people, describe_owner};
+use crate::ownership::{are_two_people, describe_owner, find_unstable_owner};
 use crate::principal::Principal;
 use crate::proposal::InitialiseCluster;
 use crate::state::{Change, StateView};
@@ -62,6 +62,11 @@ pub(crate) fn apply<V: StateView>(
     if are_two_people(&command.root_admins, &identity) {
         // A spec can still name the owner after review was turned on.
         identity.owner = None;
+    }
+    if Feature::ProvenAdmins.is_in(version)
+        && let Some(detail) = identity.owner.as_ref().and_then(find_unstable_owner)
+    {
+        Err(invalid_field("owner", detail))?;
     }
     let mut workflow = command.workflow;
     if identity.owner.is_some() {
