@@ -7,9 +7,26 @@
 {{- range $field, $value := .Values.cluster }}
 {{- $_ := set $defaults $field $value }}
 {{- end }}
-{{- $_ := set $defaults "create" (or $defaults.create (not (empty $defaults.owner))) }}
-{{- $_ = set $defaults "users" (prepend ($defaults.admins | default list) $defaults.owner | compact | uniq) }}
+{{- $admins := list }}
+{{- range $defaults.admins }}
+{{- $admins = append $admins (include "confman.username" .) }}
+{{- end }}
+{{- $_ := set $defaults "admins" $admins }}
+{{- $_ = set $defaults "owner" (include "confman.username" $defaults.owner) }}
+{{- $_ = set $defaults "create" (or $defaults.create (not (empty $defaults.owner))) }}
+{{- $_ = set $defaults "users" (prepend $admins $defaults.owner | compact | uniq) }}
 {{- toJson $defaults }}
+{{- end }}
+
+{{/* A username as text. Helm reads digits as a number, and stores that as a float, which is exact only up to 2^53. */}}
+{{- define "confman.username" -}}
+{{- if not (or (kindIs "int64" .) (kindIs "float64" .)) }}
+{{- . | default "" }}
+{{- else if lt (float64 .) 9007199254740992.0 }}
+{{- int64 . }}
+{{- else }}
+{{- fail (printf "cluster.owner or cluster.admins: %v has too many digits for a number; quote it in the values file, or use --set-string" .) }}
+{{- end }}
 {{- end }}
 
 {{/* The stored ConfmanCluster as JSON: empty if there is none, or without a connection, as under Argo CD. */}}
@@ -43,9 +60,31 @@
 {{- if and (dig "status" "clusterId" "" $stored) (ne (dig "spec" "owner" "" $stored) (include "confman.subject" $cluster.owner)) }}
 {{- fail (printf "cluster.owner cannot be added or changed: cluster %s exists, with %s as its owner. Keep that, or use --set cluster.owner=,cluster.create=true with cluster.admins. For a new cluster, set another cluster.name" $cluster.name (dig "spec" "owner" "nobody" $stored)) }}
 {{- end }}
+{{- if and .Release.IsInstall (not (dig "status" "clusterId" "" $stored)) }}
+{{- include "confman.checkNewOwner" . }}
+{{- end }}
 {{- $people := include "confman.people" $cluster.users | fromJsonArray }}
 {{- if and (eq (len $people) 1) (not (has $cluster.owner $people)) (not $cluster.spec.rootAdmins) }}
 {{- fail (printf "cluster.admins must name at least two people to turn review on, as in --set 'cluster.admins={ada,bob}': the owner %s is a shared login, and does not count" $cluster.owner) }}
+{{- end }}
+{{- end }}
+
+{{/*
+Fails if a new cluster's owner has a name that expires; the patterns are those of the nodes' find_unstable_owner.
+Argo CD knows the API but cannot look anything up, so it renders an existing cluster like a new one. There, and if the
+values name other admins, admission and the nodes decide.
+*/}}
+{{- define "confman.checkNewOwner" -}}
+{{- $cluster := include "confman.cluster" . | fromJson }}
+{{- $isGenerated := regexMatch "(?i)(^|[/:#])(botocore-session|aws-go-sdk|aws-sdk)-[^/:#]*[0-9]$" $cluster.owner }}
+{{- $isTimestamp := regexMatch "^arn:.*:sts::.*:assumed-role/[^/]*/[0-9]{19,}$" $cluster.owner }}
+{{- $isAlone := not (or $cluster.admins $cluster.spec.rootAdmins) }}
+{{- $hasData := or $cluster.spec.restoreFrom $cluster.spec.adoptClusterId }}
+{{- if and (or $isGenerated $isTimestamp) $isAlone (not $hasData) }}
+{{- $isBlind := and (.Capabilities.APIVersions.Has "confman.io/v1alpha1/ConfmanCluster") (not (lookup "v1" "Namespace" "" "kube-system")) }}
+{{- if not $isBlind }}
+{{- fail (printf "cluster.owner: %s has a generated AWS session name, which changes when the credentials are renewed; set role_session_name in the AWS profile, and use the name that `kubectl auth whoami` then prints. For a cluster that exists, give `helm template` the flag --is-upgrade" $cluster.owner) }}
+{{- end }}
 {{- end }}
 {{- end }}
 

@@ -10,7 +10,7 @@
 {{- include "confman.checkOwner" . }}
 {{- $_ := set $cluster.spec "owner" (include "confman.subject" $cluster.owner) }}
 {{- else if lt (include "confman.people" $cluster.admins | fromJsonArray | len) 2 }}
-{{- fail "cluster.admins must name at least two people, as in --set 'cluster.admins={ada,bob}': a single admin can never add another. system:* and kubernetes-admin cannot approve, and do not count. To run a new cluster alone, without review, use --set cluster.owner=NAME" }}
+{{- fail "cluster.admins must name at least two people, as in --set 'cluster.admins={ada,bob}': a single admin can never add another. system:* and kubernetes-admin cannot approve, and do not count. To run a new cluster alone, without review, use --set-literal cluster.owner=NAME" }}
 {{- end }}
 {{- if eq $cluster.namespace .Release.Namespace }}
 {{- fail (printf "cluster.namespace: %s is the release's own namespace; the operator must not read the stamp keys that are there" $cluster.namespace) }}

@@ -130,7 +130,7 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 10
-  # Only warns, so a cluster can be created before admission runs.
+  # Fails open, so a cluster can be created before admission runs. The nodes check its owner too.
   - name: cluster-warnings.confman.io
     admissionReviewVersions: [v1]
     clientConfig: *service

@@ -1,7 +1,11 @@
 //! Tests the charts with the real Helm: what they render, which values they reject, and which objects survive an
 //! uninstall.
 
+use std::process::Command;
+
 use anyhow::Context as _;
+use confman_api::ownership::find_unstable_owner;
+use confman_api::principal::Principal;
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::helm::{CONFMAN_CHART, CRDS_CHART, Helm};
 use confman_e2e::harness::kubectl::{Kubectl, text_at};
@@ -156,6 +160,95 @@ fn owner_gets_cluster_and_roles_but_is_not_listed_in_root_admins() -> anyhow::Re
         assert_eq!(cluster.context("the chart creates a cluster")?["spec"], expected);
         let bindings = objects.iter().filter(|object| object["subjects"][0]["name"] == owner);
         assert_eq!(bindings.count(), 4);
+    }
+    Ok(())
+}
+
+/// Returns the spec of the chart's `ConfmanCluster` as `helm3` or `helm4` renders it, or Helm's error.
+fn render_cluster_spec(helm: &str, arguments: &[&str]) -> anyhow::Result<Result<Value, String>> {
+    let output = Command::new(repository_root().join("e2e/scripts/tool"))
+        .args([helm, "template", "confman", CONFMAN_CHART])
+        .args(["--namespace", SYSTEM_NAMESPACE, "--show-only", "templates/cluster.yaml"])
+        .args(arguments)
+        .current_dir(repository_root())
+        .output()?;
+    if !output.status.success() {
+        return Ok(Err(String::from_utf8_lossy(&output.stderr).into_owned()));
+    }
+    let rendered = String::from_utf8(output.stdout)?;
+    let mut documents = rendered.split("\n---\n");
+    let cluster = documents.find(|text| text.contains("\nkind: ConfmanCluster\n"));
+    let mut cluster: Value = serde_yaml::from_str(cluster.context("the chart creates a cluster")?)?;
+    Ok(Ok(cluster["spec"].take()))
+}
+
+#[test]
+fn names_with_commas_or_only_digits_are_rendered_unchanged() -> anyhow::Result<()> {
+    let guide = std::fs::read_to_string(repository_root().join("docs/guides/protecting-a-configmap.md"))?;
+    let (before, _) = guide.split_once(" cluster.owner=").context("the guide sets an owner")?;
+    let documented = before.split_whitespace().last().context("a flag")?;
+    for helm in ["helm3", "helm4"] {
+        for (flag, name) in [
+            (documented, "CN=ada,O=corp"),
+            (documented, "123456789012345678"),
+            ("--set", "1234"),
+            // This gives a float, as do a values file and `--reuse-values`.
+            ("--set-json", "12345678"),
+        ] {
+            let spec = render_cluster_spec(helm, &[flag, &format!("cluster.owner={name}")])?;
+            assert_eq!(spec, Ok(json!({"owner": format!("user:{name}")})), "{helm} {flag}");
+        }
+        let admins = r"cluster.create=true,cluster.admins={CN=ada\,O=corp,1002}";
+        let expected = json!({"rootAdmins": ["user:CN=ada,O=corp", "user:1002"]});
+        assert_eq!(render_cluster_spec(helm, &["--set", admins])?, Ok(expected), "{helm}");
+        let rounded = render_cluster_spec(helm, &["--set-json", "cluster.owner=123456789012345678901"])?;
+        assert!(rounded.is_err_and(|error| error.contains("quote it")), "{helm}");
+    }
+    Ok(())
+}
+
+#[test]
+fn chart_and_nodes_refuse_the_same_generated_owners() -> anyhow::Result<()> {
+    for (name, is_refused) in [
+        ("ROLE/botocore-session-1798900000", true),
+        ("ROLE/aws-go-sdk-1798900000000000000", true),
+        ("ROLE/AWS-SDK-js-1798900000000", true),
+        ("ROLE/1798900000000000000", true),
+        ("admin:botocore-session-1798900000", true),
+        ("botocore-session-1798900000", true),
+        ("ROLE/ada-example.com", false),
+        ("ROLE/EKSGetTokenAuth", false),
+        ("ROLE/GitHubActions", false),
+        ("ROLE/100234", false),
+        ("ROLE/not-botocore-session-1", false),
+        ("aws-sdk-team", false),
+        ("aws-sdk-team/ada2", false),
+        ("https://accounts.example.com#117989000000000000000", false),
+    ] {
+        let name = name.replace("ROLE", "arn:aws:sts::1:assumed-role/Dev");
+        let by_nodes = find_unstable_owner(&Principal::user(&name));
+        assert_eq!(by_nodes.is_some(), is_refused, "{name}");
+        let by_chart = render_cluster_spec("helm4", &["--set-literal", &format!("cluster.owner={name}")])?.err();
+        let has_remedy = by_chart.as_ref().map(|error| error.contains("set role_session_name"));
+        assert_eq!(has_remedy, is_refused.then_some(true), "{name}: {by_chart:?}");
+    }
+    Ok(())
+}
+
+#[test]
+fn generated_owner_is_rendered_for_a_cluster_that_may_exist() -> anyhow::Result<()> {
+    for helm in ["helm3", "helm4"] {
+        for argument in [
+            "--is-upgrade",
+            // Argo CD renders like this.
+            "--api-versions=confman.io/v1alpha1/ConfmanCluster",
+            "--set=cluster.spec.adoptClusterId=c1",
+            "--set=cluster.spec.restoreFrom.source.url=s3://old",
+            "--set=cluster.admins={ada,bob}",
+        ] {
+            let spec = render_cluster_spec(helm, &["--set=cluster.owner=botocore-session-1798900000", argument])?;
+            assert!(spec.is_ok(), "{helm} {argument}: {spec:?}");
+        }
     }
     Ok(())
 }

@@ -136,6 +136,7 @@ fn is_stricter(keyword: &str, old: &Value, new: &Value) -> Option<bool> {
         "required" if new.is_array() => items(new).iter().any(|name| !items(old).contains(name)),
         "required" => *new == true && *old != true,
         "enum" => old.is_null() || items(old).iter().any(|value| !items(new).contains(value)),
+        "type" if old.is_string() && new.is_array() => !items(new).contains(old),
         "pattern" => old != new,
         "if" | "then" if new.is_null() => false,
         _ if UPPER_BOUNDS.contains(&keyword) => old.is_null() || new.as_f64() < old.as_f64(),
