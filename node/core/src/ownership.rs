@@ -39,6 +39,10 @@ pub(crate) fn find_conflict(admins: &[&Principal], identity: &Identity) -> Optio
     })
 }
 
+/// What is at stake when root admins take over without having approved the request that names them.
+pub const UNPROVEN_ADMINS_RISK: &str = "Nothing has shown that they can approve: if a name is wrong, the repair takes \
+                                        `confman-node recover-admins` and three days";
+
 /// Explains why `owner` would lose the cluster when their credentials are renewed, and how to get a name that lasts.
 pub fn find_unstable_owner(owner: &Principal) -> Option<String> {
     crate::identity::has_timestamped_session(&owner.name).then(|| {

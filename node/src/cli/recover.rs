@@ -9,6 +9,7 @@ use anyhow::Context as _;
 use confman_api::cluster::BackupView;
 use confman_core::cluster::{RecoveryCause, StampKey};
 use confman_core::ids::ClusterId;
+use confman_core::ownership::UNPROVEN_ADMINS_RISK;
 use confman_core::proposal::DeclaredAccess;
 use confman_store::{NewClusterSpec, RebuildError, RebuildSummary};
 use flate2::bufread::GzDecoder;
@@ -234,6 +235,22 @@ fn report_rebuilt(args: &NewClusterArgs, rebuilt: &RebuildSummary) -> anyhow::Re
             out,
             "standby change {name} in {namespace} was withdrawn: submit it again"
         )?;
+    }
+    match &rebuilt.previous_owner {
+        Some(owner) if rebuilt.is_review_off => writeln!(
+            out,
+            "review is off: the old data brings back its owner {owner}, who publishes alone. If review had been \
+             turned on since, turn it on again: kubectl confman enable-review --admins NAME,NAME"
+        )?,
+        Some(owner) => {
+            let admins: Vec<_> = args.root_admins.iter().map(ToString::to_string).collect();
+            writeln!(
+                out,
+                "review is on: the root admins {} replace the owner {owner}. {UNPROVEN_ADMINS_RISK}",
+                admins.join(", ")
+            )?;
+        }
+        None => {}
     }
     Ok(())
 }

@@ -53,6 +53,10 @@ pub struct RebuildSummary {
     pub lost: ClusterId,
     /// The approved standby changes that were withdrawn with the other open requests.
     pub withdrawn_standby: Vec<(NamespacePath, StandbyName)>,
+    /// The owner in the lost cluster's data, if review was off there.
+    pub previous_owner: Option<Principal>,
+    /// Whether the new cluster has an owner.
+    pub is_review_off: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -152,10 +156,11 @@ pub async fn rebuild(
             last: kept_index,
         });
     }
-    let lost = store.reader.cluster().map(|cluster| cluster.cluster_id.clone());
+    let lost = store.reader.cluster();
     let lost = lost.ok_or_else(|| RebuildError::Refused("it was never initialised".to_owned()))?;
     let withdrawn_standby = list_standby(&store).map_err(|error| RebuildError::Refused(error.to_string()))?;
     let recovery_id = apply_recovery_entry(&store, last_kept, new_cluster)?;
+    let is_review_off = store.reader.cluster().is_some_and(|new| new.identity.owner.is_some());
     build(&store.stats.state)?;
     let node_id = store.identity.get().node_id;
     let vote = Vote::new(recovery_id.leader_id.term, node_id);
@@ -165,8 +170,10 @@ pub async fn rebuild(
         node_id,
         kept_index,
         at_index: recovery_id.index,
-        lost,
+        lost: lost.cluster_id.clone(),
         withdrawn_standby,
+        previous_owner: lost.identity.owner.clone(),
+        is_review_off,
     })
 }
 

@@ -17,20 +17,26 @@ use confman_translate as translate;
 /// Checks the owner. Removes any stamp carried over from an exported cluster's manifest, because that stamp does not
 /// name the new object's creator.
 pub(super) fn on_create(request: &AdmissionRequest<'_>) -> AdmissionResult {
-    let object = require_object(request.object)?;
     // A malformed spec is left to the API server's validation, which comes later.
-    if let Ok(cluster) = parse::<ConfmanCluster>(object) {
+    if let Some(cluster) = parse_new_cluster(request) {
         translate::check_new_owner(&cluster.spec)?;
     }
-    let new: PartialObjectMeta<ConfmanCluster> = parse(object)?;
+    let new: PartialObjectMeta<ConfmanCluster> = parse(require_object(request.object)?)?;
     Ok(governance::remove_stamp(&new.metadata))
+}
+
+fn parse_new_cluster(request: &AdmissionRequest<'_>) -> Option<ConfmanCluster> {
+    let is_new = request.resource.resource == "confmanclusters" && request.operation == Operation::Create;
+    parse(request.object.filter(|_| is_new)?).ok()
+}
+
+pub(super) fn restore_warning(request: &AdmissionRequest<'_>) -> Option<String> {
+    translate::restore_warning(&parse_new_cluster(request)?.spec)
 }
 
 /// Returns a warning if a new cluster has too few root admins for a change to it ever to be approved.
 pub(super) fn root_admins_warning(request: &AdmissionRequest<'_>) -> Option<String> {
-    let is_new = request.resource.resource == "confmanclusters" && request.operation == Operation::Create;
-    let cluster: ConfmanCluster = parse(request.object.filter(|_| is_new)?).ok()?;
-    let mut governance = translate::initial_governance(&cluster.spec).ok()?;
+    let mut governance = translate::initial_governance(&parse_new_cluster(request)?.spec).ok()?;
     governance.identity = governance.identity.with_defaults();
     translate::admins_warning(&governance)
 }

@@ -278,6 +278,7 @@ async fn handle_review(
     }
     let mut extra_warnings = config_set::edit_warnings(&request);
     extra_warnings.extend(confman_cluster::root_admins_warning(&request));
+    extra_warnings.extend(confman_cluster::restore_warning(&request));
     extra_warnings.extend(confman_cluster::certificates_warning(&request));
     extra_warnings.extend(config_namespace::expired_freeze_warning(&request));
     extra_warnings.extend(config_namespace::rollout_warnings(&request));

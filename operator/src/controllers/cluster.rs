@@ -22,6 +22,7 @@ mod observe;
 mod permanent_errors;
 mod plan;
 mod resources;
+mod restore;
 mod status;
 
 use std::sync::Arc;
@@ -111,6 +112,7 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
     }
     let mut events = result.events;
     events.extend(recovery::rejection_event(cluster, &status));
+    events.extend(restore::review_event(cluster, &status));
     events.extend(governance.iter().flat_map(|governance| governance.new_events(cluster)));
     for event in events {
         context.publish_event(cluster, event).await;

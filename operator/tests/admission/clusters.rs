@@ -160,6 +160,24 @@ async fn cluster_with_single_human_admin_warns() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn restore_warns_of_a_returning_owner_or_unproven_admins() {
+    let world = World::new().await;
+    for (name, second, expected) in [
+        ("alone", "key:ops", "the restore brings them back"),
+        ("pair", "user:bob", "and three days"),
+    ] {
+        let spec = json!({"replicas": 1, "rootAdmins": ["user:ada", second],
+            "restoreFrom": {"source": {"url": "s3://backups/confman"}}});
+        let cluster = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
+            "metadata": {"name": name}, "spec": spec});
+        let warnings = world
+            .create_with_warnings("platform", "confmanclusters", cluster.to_string())
+            .await;
+        assert!(warnings.contains(expected), "{warnings}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn generated_session_name_is_denied_as_owner_only_of_a_new_cluster() {
     let world = World::new().await;
     let owner = "user:kubernetes/arn:aws:sts::1:assumed-role/Dev/botocore-session-1798900000";

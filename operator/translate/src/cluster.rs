@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{ClusterGovernance, Delegations};
 use confman_api::namespace::{HistoryRetention, OmittedFields, Workflow};
-use confman_api::ownership::{are_two_people, find_unstable_owner};
+use confman_api::ownership::{UNPROVEN_ADMINS_RISK, are_two_people, find_unstable_owner};
 use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::{ConfmanClusterSpec, Delegation};
 
@@ -43,6 +43,21 @@ pub fn check_new_owner(spec: &ConfmanClusterSpec) -> Result<(), FieldError> {
         Some(detail) => Err(FieldError::new("spec.owner", detail)),
         None => Ok(()),
     }
+}
+
+/// Says what a restore may do to review. Only the nodes can read the backup, so this goes by the spec.
+pub fn restore_warning(spec: &ConfmanClusterSpec) -> Option<String> {
+    spec.restore_from.as_ref()?;
+    Some(if names_two_people(spec) {
+        format!(
+            "if the backup has an owner, or fewer than two of its root admins remain, spec.rootAdmins take over at \
+             once, with review on. {UNPROVEN_ADMINS_RISK}"
+        )
+    } else {
+        "if the backup has an owner, the restore brings them back, and review is off. To prevent that, list two \
+         people in spec.rootAdmins before you restore"
+            .to_owned()
+    })
 }
 
 fn names_two_people(spec: &ConfmanClusterSpec) -> bool {

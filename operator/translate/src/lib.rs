@@ -45,7 +45,9 @@ use confman_crds::{RequestedBy, Review, ReviewStamp};
 use serde_json::Value;
 
 pub use self::compat::root::*;
-pub use cluster::{admins_warning, check_new_owner, cluster_defaults, cluster_governance, initial_governance};
+pub use cluster::{
+    admins_warning, check_new_owner, cluster_defaults, cluster_governance, initial_governance, restore_warning,
+};
 pub use namespace::{
     convert_workflow, governance_digest, governance_digest_with_defaults, namespace_path, namespace_settings,
     schema_in_config_map,

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::access::identity::TokenIssuer;
 use crate::harness::cluster::{Cluster, Settings};
 use crate::harness::http::{ApiClient, HttpRequest};
-use crate::storage::recovery::{assert_succeeded, file_url, new_cluster, run_node_command, start};
+use crate::storage::recovery::{assert_succeeded, file_url, new_cluster, output_text, run_node_command, start};
 
 /// Starts a cluster that Ada owns, with the namespace `/app`.
 async fn owned(settings: Settings) -> (Cluster, TokenIssuer, ApiClient) {
@@ -170,7 +170,15 @@ async fn restore_for_two_root_admins_turns_review_on() {
         "--root-admin=user:corp/ada",
         "--root-admin=user:corp/bob",
     ];
-    assert_succeeded(&run_node_command(&new, &arguments, &[]));
+    let for_one = output_text(&run_node_command(&new_cluster(), &arguments[..4], &[]));
+    assert!(for_one.contains("brings back its owner user:corp/ada"), "{for_one}");
+
+    let restored = run_node_command(&new, &arguments, &[]);
+    assert_succeeded(&restored);
+    let for_two = output_text(&restored);
+    for expected in ["user:corp/bob replace the owner user:corp/ada", "and three days"] {
+        assert!(for_two.contains(expected), "{for_two}");
+    }
     start(&mut new).await;
     let ada = tokens.api(&new, "ada");
     ada.get("/whoami").await.assert_omits("clusterOwner");
