@@ -47,13 +47,21 @@ fn print_report(report: &Report) -> io::Result<()> {
     if report.erased > 0 {
         writeln!(out, "erased: {}, which only their attestations cover", report.erased)?;
     }
+    let is_exact = report.hidden == 0 && report.why_incomplete().is_none();
     writeln!(
         out,
         "changes: {} with enough approvals looked for, {} unreviewed, {} whose request is hidden",
-        report.judged, report.unreviewed, report.unjudged
+        report.judged,
+        format_count(report.unreviewed, is_exact),
+        report.unjudged
     )?;
-    if report.unreviewed_requests > 0 {
-        writeln!(out, "unreviewed requests: {}", report.unreviewed_requests)?;
+    if report.unreviewed_requests > 0 || !is_exact {
+        let count = format_count(report.unreviewed_requests, is_exact);
+        writeln!(out, "unreviewed requests: {count}")?;
+    }
+    if report.hidden > 0 {
+        let remedy = "export / as a root admin, with full=true&allRequests=true&allTimes=true";
+        writeln!(out, "note: hidden events are not counted; {remedy}")?;
     }
     writeln!(out, "head: {}:{}", report.events, report.hash)?;
     // An altered event is often unknown too, and must not look like one of a later release.
@@ -61,6 +69,17 @@ fn print_report(report: &Report) -> io::Result<()> {
         writeln!(out, "incomplete: {reason}")?;
     }
     Ok(())
+}
+
+/// Finding none among some of the events does not show that there are none.
+fn format_count(found: u64, is_exact: bool) -> String {
+    if is_exact {
+        found.to_string()
+    } else if found > 0 {
+        format!("at least {found}")
+    } else {
+        "an unknown number".to_owned()
+    }
 }
 
 fn anchor(text: &str) -> Result<Anchor, String> {

@@ -2,6 +2,9 @@
 
 mod history;
 
+use std::io::Write as _;
+use std::process::Stdio;
+
 use confman_core::audit::VerifiedChain;
 use confman_core::proposal::{Command, ResetTime};
 use confman_core::publish_request::{Decision, Terms};
@@ -133,4 +136,27 @@ fn owner_alone_resets_the_time() {
         .expect("a reset");
     assert_counts(&world, 0, 1);
     assert_objection(&world, "is earlier than", without_owner());
+}
+
+fn printed_report(lines: &[String]) -> String {
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_audit-verifier"));
+    command.arg("-").stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut verifier = command.spawn().expect("the verifier starts");
+    let mut input = verifier.stdin.take().expect("a pipe");
+    writeln!(input, "{}", lines.join("\n")).expect("the verifier reads");
+    drop(input);
+    let output = verifier.wait_with_output().expect("the verifier ends");
+    String::from_utf8(output.stdout).expect("text")
+}
+
+#[test]
+fn hidden_unreviewed_requests_are_not_reported_as_zero() {
+    let world = with_owner(&[Submit(OWNER, Terms::default()), Wait(0)]);
+    let whole = printed_report(&export(&world, |_| true));
+    assert!(whole.contains("unreviewed requests: 1\n"), "{whole}");
+    let partial = printed_report(&export(&world, |event| event.workflow.is_none()));
+    assert!(!partial.contains(" 0 unreviewed"), "{partial}");
+    for expected in ["unreviewed requests: an unknown number", "allRequests=true"] {
+        assert!(partial.contains(expected), "{partial}");
+    }
 }

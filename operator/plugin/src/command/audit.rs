@@ -254,11 +254,14 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
             chain.opaque()
         )));
     }
-    let unreviewed = chain.unreviewed_requests();
+    // Hidden events may have published more, so finding none does not show that there are none.
+    let found = chain.unreviewed_requests();
+    let unreviewed = (found > 0 || end.hidden == 0).then_some(found);
     let summary = json!({"count": end.count, "hidden": end.hidden, "hash": end.hash, "unreviewedRequests": unreviewed});
     options.output.print(&summary, || {
-        let note = match unreviewed {
+        let note = match found {
             0 => String::new(),
+            count if end.hidden > 0 => format!("Requests published without review: at least {count}.\n"),
             count => format!("Requests published without review: {count}.\n"),
         };
         format!(

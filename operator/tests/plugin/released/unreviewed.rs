@@ -86,3 +86,17 @@ async fn only_current_clients_get_every_event_of_unreviewed_requests() {
     let expected = [", 0 of them not shown", "Requests published without review: 3."];
     assert_shows(&shop.cluster.terminal().capture(&verify), 0, &expected);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn partial_verification_does_not_report_zero_unreviewed_requests() {
+    let shop = start(true).await;
+    let empty = json!({"governance": {}});
+    shop.ada.send(Method::PUT, "/namespaces/other", empty).await;
+    for (arguments, expected) in [
+        ("/shop/", "without review: at least "),
+        ("/other/ -o json", r#""unreviewedRequests": null"#),
+    ] {
+        let verify = format!("kubectl confman audit {arguments} --verify --api-key {OPS_API_KEY}");
+        assert_shows(&shop.cluster.terminal().capture(&verify), 0, &[expected]);
+    }
+}
