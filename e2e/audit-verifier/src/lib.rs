@@ -171,7 +171,9 @@ impl Verifier {
             }
             Ok(Line::Event(event)) => {
                 self.check_hash(event);
-                self.rules.ownership.on_event(event);
+                if let Some(what) = self.rules.ownership.on_event(event) {
+                    self.add_objection(format!("{}: {what}", event.position.id));
+                }
                 if self
                     .chain
                     .follow_time_reset(event, self.rules.ownership.is_by_owner(event))

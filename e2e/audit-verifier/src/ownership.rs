@@ -1,4 +1,5 @@
-//! Follows whether review is off. Only the first event can name an owner, who counts as a person until review is on.
+//! Follows whether review is off. Only the first event can turn it off, by naming an owner, who counts as a person.
+//! Until review is on, the nodes can name a successor.
 
 use super::approvals::is_person;
 use super::event::{Event, NODES, OPERATOR};
@@ -7,7 +8,7 @@ use super::event::{Event, NODES, OPERATOR};
 pub(super) enum Ownership {
     #[default]
     BeforeFirstEvent,
-    /// The first event is a stub, so any user may be the owner.
+    /// The first event is a stub and no successor was named, so any user may be the owner.
     Hidden,
     Owner(String),
     ReviewIsOn,
@@ -20,12 +21,22 @@ impl Ownership {
         }
     }
 
-    pub(super) fn on_event(&mut self, event: &Event) {
+    /// Returns the violation, if `event` is one.
+    pub(super) fn on_event(&mut self, event: &Event) -> Option<&'static str> {
         if *self == Self::BeforeFirstEvent {
-            *self = named_owner(event).map_or(Self::ReviewIsOn, |owner| Self::Owner(owner.to_owned()));
-        } else if turns_review_on(event) {
-            *self = Self::ReviewIsOn;
+            let owner = named_owner(event).filter(|_| event.action == "cluster.initialised");
+            *self = owner.map_or(Self::ReviewIsOn, |owner| Self::Owner(owner.to_owned()));
+        } else if event.action == "namespace.updated" && event.principal == NODES {
+            if event.comment.as_deref() == Some("review is on") {
+                *self = Self::ReviewIsOn;
+            } else if let Some(successor) = named_owner(event).filter(|_| event.namespace == "/") {
+                if *self == Self::ReviewIsOn {
+                    return Some("names an owner while review is on");
+                }
+                *self = Self::Owner(successor.to_owned());
+            }
         }
+        None
     }
 
     pub(super) fn is_by_owner(&self, event: &Event) -> bool {
@@ -40,15 +51,6 @@ impl Ownership {
 }
 
 fn named_owner(event: &Event) -> Option<&str> {
-    let comment = event
-        .comment
-        .as_deref()
-        .filter(|_| event.action == "cluster.initialised")?;
-    comment
-        .strip_prefix("review is off: ")?
-        .strip_suffix(" owns the cluster")
-}
-
-fn turns_review_on(event: &Event) -> bool {
-    event.action == "namespace.updated" && event.principal == NODES && event.comment.as_deref() == Some("review is on")
+    let rest = event.comment.as_deref()?.strip_prefix("review is off: ")?;
+    rest.strip_suffix(" owns the cluster")
 }

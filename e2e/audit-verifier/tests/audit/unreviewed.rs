@@ -126,16 +126,52 @@ fn owner_governs_and_is_a_person_only_until_review_is_on() {
     });
 }
 
-#[test]
-fn owner_alone_resets_the_time() {
+/// Only an owner can do this alone.
+fn with_time_reset_by_owner() -> World {
     let mut world = with_owner(&[Submit(OWNER, Terms::default()), Wait(7200)]);
     world.now = seconds(100);
     let (actor, time) = (caller(OWNER), world.now);
     world
         .apply(Command::ResetTime(ResetTime { actor, time }))
         .expect("a reset");
+    world
+}
+
+#[test]
+fn owner_alone_resets_the_time() {
+    let world = with_time_reset_by_owner();
     assert_counts(&world, 0, 1);
     assert_objection(&world, "is earlier than", without_owner());
+}
+
+/// Gives the first event the comment `first`, and lets `actor` name `successor` as the owner in the second.
+fn succession<'a>(first: &'a str, actor: &'a str, successor: &'a str) -> impl FnMut(&mut Value) -> bool + 'a {
+    move |event: &mut Value| {
+        if event["action"] == "cluster.initialised" {
+            event["comment"] = first.into();
+        } else if event["action"] == "namespace.created" {
+            event["action"] = "namespace.updated".into();
+            event["resource"]["namespace"] = "/".into();
+            event["actor"]["principal"] = actor.into();
+            event["comment"] = format!("review is off: user:{successor} owns the cluster").into();
+        }
+        true
+    }
+}
+
+#[test]
+fn only_the_nodes_name_a_successor_and_only_while_review_is_off() {
+    let world = with_time_reset_by_owner();
+    let (nodes, lost) = ("user:system:confman-node", "review is off: user:lost owns the cluster");
+    let inherited = forge(&export(&world, |_| true), succession(lost, nodes, OWNER));
+    assert_valid(&verify_lines(&inherited, None));
+
+    let former = format!("review is off: user:{OWNER} owns the cluster");
+    assert_objection(&world, "is earlier than", succession(&former, nodes, "zoe"));
+    assert_objection(&world, "is earlier than", succession(lost, "user:eve", OWNER));
+    for reason in ["names an owner while review is on", "is earlier than"] {
+        assert_objection(&world, reason, succession("nothing", nodes, OWNER));
+    }
 }
 
 fn printed_report(lines: &[String]) -> String {
