@@ -24,7 +24,7 @@ pub(super) fn render_plan(desired: &ConfmanCluster, teams: &BTreeSet<String>, is
          They get Confman's roles in these Kubernetes namespaces: {}\n\
          With review on, every request needs another person's approval, and that cannot be undone. Standby and scheduled \
          changes that nobody approved return to review.\n{risk}",
-        comma_separated(&desired.spec.all_root_admins()),
+        comma_separated(desired.spec.all_root_admins()),
         comma_separated(std::iter::once(&home).chain(teams))
     ))
 }
