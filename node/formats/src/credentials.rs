@@ -3,6 +3,8 @@
 mod placeholders;
 mod references;
 
+use std::collections::BTreeSet;
+
 use confman_core::value::ConfigValue;
 
 use self::placeholders::{is_label, is_placeholder, split_words};
@@ -13,6 +15,8 @@ use crate::message::Message;
 use crate::tree::{Members, Node, Path, Value};
 use crate::write::to_flat_text;
 
+/// What separates the settings in one line, as in a connection string.
+const SETTING_SEPARATORS: [char; 4] = [';', '&', ',', '?'];
 /// A name that ends with one of these words suggests a credential.
 const CREDENTIAL_WORDS: [&str; 10] = [
     "apikey",
@@ -70,6 +74,15 @@ pub fn find_credential(name: &str, text: &str) -> Option<usize> {
     scan_text(name, text).map(|(_, line)| line)
 }
 
+/// Returns `true` if `after`, the new value of the setting `name`, has a credential in a setting that `before` lacks.
+pub fn adds_credential(name: &str, before: &str, after: &str) -> bool {
+    let is_separator = |character: char| character == '\n' || SETTING_SEPARATORS.contains(&character);
+    let known: BTreeSet<_> = before.split(is_separator).map(str::trim).collect();
+    let is_new = |setting: &&str| !known.contains(setting.trim_end_matches(is_separator).trim());
+    let added: String = after.split_inclusive(is_separator).filter(is_new).collect();
+    matches!(scan_text(name, &added), Some((Match::Credential, _)))
+}
+
 /// Returns `true` if a stored value is a credential, or a reference to one.
 pub(crate) fn holds_credential(name: &str, value: &ConfigValue) -> bool {
     let text = to_flat_text(value);
@@ -108,7 +121,7 @@ fn scan_text(name: &str, text: &str) -> Option<(Match, usize)> {
             .split(|character| !is_word(character))
             .filter(|word| is_known_token(word));
         let values = tokens.chain(line.split("://").skip(1).filter_map(url_password));
-        let settings = line.split([';', '&', ',', '?']).filter_map(match_setting);
+        let settings = line.split(SETTING_SEPARATORS).filter_map(match_setting);
         let private_key = line.contains("PRIVATE KEY-----").then_some(key_match);
         Some((
             values.map(Match::for_value).chain(settings).chain(private_key).min()?,
@@ -329,6 +342,26 @@ mod tests {
             ("pem", "\n-----BEGIN EC PRIVATE KEY-----\n", 2),
         ] {
             assert_eq!(scan_text(name, text), Some((Match::Credential, line)), "{name}: {text}");
+        }
+    }
+
+    #[test]
+    fn only_new_or_changed_credentials_are_added() {
+        for (name, before, after, expected) in [
+            ("DB_PASSWORD", "", "hunter2", true),
+            ("DB_PASSWORD", "hunter2", "hunter3", true),
+            ("DB_PASSWORD", "hunter2", "hunter2", false),
+            ("DB_PASSWORD", "", "changeme", false),
+            ("app.yaml", "password: hunter2\n", "db:\n  password: hunter2\n", false),
+            (
+                "app.yaml",
+                "password: hunter2\n",
+                "password: hunter2\ntoken: a1b2c3d4\n",
+                true,
+            ),
+            ("Db", "Host=a;Password=hunter2", "Host=b;Password=hunter2", false),
+        ] {
+            assert_eq!(adds_credential(name, before, after), expected, "{name}: {after}");
         }
     }
 

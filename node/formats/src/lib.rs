@@ -37,7 +37,7 @@ mod value;
 pub mod write;
 
 pub use self::compat::root::*;
-pub use credentials::find_credential;
+pub use credentials::{adds_credential, find_credential};
 pub use decode::{DecodeError, DecodedText, decode, guess_charset};
 pub use flatten::Flattening;
 pub use format::Format;

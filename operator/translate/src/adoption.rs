@@ -14,6 +14,7 @@ use confman_crds::{
     ADOPT_ANNOTATION, PAUSED_ANNOTATION, PROJECTION_CLUSTER_ANNOTATION, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL,
     PROJECTION_OWNER_ANNOTATION, PROJECTION_PATH_ANNOTATION, PROJECTION_REVISION_ANNOTATION,
 };
+use confman_formats::adds_credential;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
@@ -65,6 +66,19 @@ const OWN_ANNOTATIONS: [&str; 11] = [
 /// Names the `ConfigMap` from which the operator restores `config_map` after a deployer has deleted or replaced it.
 pub fn backup_name(config_map: &str) -> String {
     CopyKind::Backup.name(config_map, "")
+}
+
+/// Lists the keys in which `deployed` seems to have a credential that `stored` lacks.
+pub fn find_new_credentials(stored: &ConfigMap, deployed: &ConfigMap) -> Vec<String> {
+    let stored = entries(stored);
+    let mut keys = Vec::new();
+    for (key, after) in entries(deployed) {
+        let before = stored.get(key).copied().unwrap_or_default();
+        if before != after && adds_credential(key, &String::from_utf8_lossy(before), &String::from_utf8_lossy(after)) {
+            keys.push(key.to_owned());
+        }
+    }
+    keys
 }
 
 /// Names the copy of `config_map` that the pods of a deploy's new template get.

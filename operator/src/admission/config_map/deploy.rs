@@ -124,12 +124,16 @@ impl<'a> NewDeploy<'a> {
             Ok(_) => Arrival::AtOnce("Confman's nodes do not answer".to_owned()),
             Err(cause) => Arrival::AtOnce(cause.clone()),
         };
+        let mut deployed = ConfigMap::default();
+        deploys.fill_with(&deploy, &mut deployed);
+        let mut notes = describe_conflicts(&name, &conflicts);
+        notes.extend(describe_new_credentials(self.attempt.stored, &deployed));
         MergedDeploy {
             new: self,
             deploy,
             surroundings: surroundings.ok(),
             arrival,
-            notes: describe_conflicts(&name, &conflicts),
+            notes,
         }
     }
 }
@@ -240,6 +244,19 @@ fn join(notes: &[String]) -> Option<String> {
     (!notes.is_empty()).then(|| notes.join(". "))
 }
 
+/// Names only the keys, since a warning ends up in the logs of a pipeline.
+fn describe_new_credentials(stored: &ConfigMap, deployed: &ConfigMap) -> Option<String> {
+    let keys = adoption::find_new_credentials(stored, deployed);
+    (!keys.is_empty()).then(|| {
+        format!(
+            "In {} of ConfigMap {}, this deploy seems to add a credential in plain text, which Confman's viewers can read \
+             and its history keeps. Move it to a Secret, and rotate it",
+            list_keys(&keys),
+            stored.name_any()
+        )
+    })
+}
+
 fn describe_conflicts(name: &str, conflicts: &Conflicts) -> Vec<String> {
     const MAX_QUOTED_FILES: usize = 3;
     let mut notes = Vec::new();
@@ -262,4 +279,42 @@ fn describe_conflicts(name: &str, conflicts: &Conflicts) -> Vec<String> {
         ));
     }
     notes
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+    use crate::admission::config_map::plan::{Owner, Planned, plan};
+
+    fn manifest(data: &Value) -> ConfigMap {
+        from_value(json!({"metadata": {"name": "web"}, "data": data})).expect("a ConfigMap")
+    }
+
+    #[test]
+    fn deploy_warns_only_of_a_new_credential_and_quotes_none() {
+        let projections = json!([{"configMapName": "web", "format": "keys", "folder": "web", "acceptDeploys": true}]);
+        let owner = json!({"metadata": {"name": "shop"}, "status": {"projections": projections},
+            "spec": {"clusterRef": {"name": "demo"}, "path": "/shop", "projections": projections}});
+        let owner: ConfigNamespace = from_value(owner).expect("a namespace");
+        let mut stored = manifest(&json!({"app.yaml": "password: hunter2\nport: 80\n"}));
+        adoption::adopt(&mut stored, "shop");
+        Deploys::read(&stored).expect("it is readable").store(&mut stored);
+        let attempted = manifest(&json!({"app.yaml": "password: hunter2\nport: 81\n", "DB_PASSWORD": "hunter3"}));
+        let attempt = Attempt {
+            stored: &stored,
+            attempted: &attempted,
+            manager: "helm",
+            user: "ci",
+            is_dry_run: false,
+        };
+        let Planned::NewDeploy(deploy) = plan(attempt, Owner::Found(&owner)) else {
+            unreachable!("it has an edit")
+        };
+        let merged = deploy.merge(Err("it has no workload".to_owned()), Timestamp::UNIX_EPOCH);
+        let warning = merged.admit().warning.expect("a warning");
+        assert!(warning.starts_with("In DB_PASSWORD of ConfigMap web,"), "{warning}");
+        assert!(!warning.contains("hunter"), "{warning}");
+    }
 }
