@@ -22,8 +22,12 @@ pub struct DeployRequest {
     pub user: Option<String>,
     /// The changed files, by their key in the `ConfigMap`.
     pub files: BTreeMap<String, DeployedFile>,
-    /// True if the pods have the files already, so that no rollout delivers them.
+    /// True if the pods have the files already, so that a rollout delivers them only to other readers.
     pub is_applied: bool,
+    /// True if a stage restarts a workload that gets the files over HTTP, or from another `ConfigMap`. The nodes know
+    /// the other readers of every stage without `restart`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_other_readers: bool,
 }
 
 /// One file of a deploy.

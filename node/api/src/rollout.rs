@@ -110,6 +110,9 @@ pub struct RolloutChangeView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub standby: Option<StandbyName>,
+    /// For a deploy without a canary, the `ConfigMap` that has it in every state. Only other readers wait for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deployed_to: Option<String>,
     /// Its first 10 keys.
     #[schema(value_type = Vec<String>)]
     pub keys: Vec<ConfigKey>,

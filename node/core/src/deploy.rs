@@ -35,11 +35,15 @@ pub fn refuse_secret(key: &ConfigKey) -> Rejection {
 }
 
 /// The changes that rollouts keep out of the `ConfigMap`s of the first namespace of `lineage`. Its own rollout keeps none
-/// out if that is only for HTTP readers.
+/// out if that is only for HTTP readers, and never an applied deploy.
 pub fn withheld_from_config_maps(lineage: &[Arc<ConfigNamespace>]) -> Withheld {
     let own = lineage.first().and_then(|own| own.rollout_plan());
     let is_for_readers = own.is_some_and(|plan| !plan.restarts_pods());
-    Withheld::by(lineage.iter().skip(usize::from(is_for_readers)).rev())
+    let is_own = |namespace: &NamespacePath| lineage.first().is_some_and(|own| own.path == *namespace);
+    let owners = lineage.iter().skip(usize::from(is_for_readers)).rev();
+    Withheld::by_except(owners, |change| {
+        change.deployed_to.is_some() && is_own(&change.namespace)
+    })
 }
 
 /// The state of a key that a deploy builds on.

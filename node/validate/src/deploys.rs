@@ -1,12 +1,15 @@
 //! Validates a deploy as a direct write of several keys, and its withdrawal as both an undo and an abort.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use confman_core::cluster_version::Feature;
 use confman_core::deploy::{DeployBase, DeployRecord, file_digest, refuse_secret, withheld_from_config_maps};
 use confman_core::effect::Edit;
 use confman_core::ids::ConfigKey;
 use confman_core::proposal::{PublishDeploy, WithdrawDeploy};
 use confman_core::snapshot::{RolloutSnapshot, Snapshot, lineage};
+use confman_core::unsettled::{Unsettled, Withheld};
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
 
@@ -22,9 +25,12 @@ impl Validator {
         if deploy.changes.is_empty() {
             return Ok(None);
         }
-        let bases = load_covered_bases(view, deploy)?;
+        let withheld = withheld_from_config_maps(&lineage(view.namespaces(), &deploy.namespace));
+        let bases = load_covered_bases(view, deploy, &withheld)?;
+        let missing = list_missing_changes(view, deploy, &withheld)?;
         let intent = Intent {
             bases: &bases,
+            missing: &missing,
             ..Intent::default()
         };
         let edit = Edit::Values(deploy.values().collect());
@@ -54,16 +60,38 @@ impl Validator {
     }
 }
 
+/// Lists the changes among `withheld` without which `deploy` can reach its `ConfigMap`. Until it is applied, the operator
+/// takes the earlier deploys along with it.
+fn list_missing_changes<V: Snapshot>(
+    view: &V,
+    deploy: &PublishDeploy,
+    withheld: &Withheld,
+) -> Result<Vec<Arc<Unsettled>>, V::Error> {
+    let mut missing = Vec::new();
+    if !view.has(Feature::StagedDeploys)? {
+        return Ok(missing);
+    }
+    for unsettled in withheld.changes() {
+        let (namespace, index) = (&unsettled.change.namespace, unsettled.change.index);
+        let earlier = DeployRecord { namespace, index };
+        let may_go_along = !deploy.is_applied && !unsettled.change.has_failed() && *namespace == deploy.namespace;
+        if !(may_go_along && earlier.is_staged(view)?) {
+            missing.push(Arc::clone(unsettled));
+        }
+    }
+    Ok(missing)
+}
+
 /// Loads the files that `deploy` was merged into, where an unfinished change covers them. Apply publishes the deploy only
 /// once that change has ended, and only over these files.
 fn load_covered_bases<'a, V: Snapshot>(
     view: &V,
     deploy: &'a PublishDeploy,
+    withheld: &Withheld,
 ) -> Result<Vec<(&'a ConfigKey, ConfigValue)>, V::Error> {
-    let withheld = withheld_from_config_maps(&lineage(view.namespaces(), &deploy.namespace));
     let mut bases = Vec::new();
     for (key, change) in &deploy.changes {
-        let base = DeployBase::load(view, &withheld, &deploy.namespace, key)?;
+        let base = DeployBase::load(view, withheld, &deploy.namespace, key)?;
         if base.unfinished.is_some()
             && let Some(value) = base.value
             && change.before == Some(file_digest(&value))

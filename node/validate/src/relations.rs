@@ -6,6 +6,7 @@ use std::sync::Arc;
 use confman_core::effect::{Edit, KeyEffect, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{inheritance_chain, iter_lineage};
+use confman_core::outcome::Rejection;
 use confman_core::rollout::{HeldChange, Rollout, governing_rollout};
 use confman_core::schema::{MAX_VIOLATIONS, Violation};
 use confman_core::snapshot::Snapshot;
@@ -42,6 +43,8 @@ pub(super) struct Intent<'a> {
     /// For an edit that waits for unfinished changes, the values beneath them. Approver rules compare with these,
     /// because the last good value may be one of those changes.
     pub(super) bases: &'a [(&'a ConfigKey, ConfigValue)],
+    /// For a deploy, the published changes without which its `ConfigMap` can get it.
+    pub(super) missing: &'a [Arc<Unsettled>],
 }
 
 impl<'a> Intent<'a> {
@@ -50,6 +53,7 @@ impl<'a> Intent<'a> {
             delivery: Delivery::Ending(change),
             unchanged: &[],
             bases: &[],
+            missing: &[],
         }
     }
 
@@ -88,6 +92,8 @@ pub(super) struct Relations<'r, 'a, V> {
     pub(super) source: &'r NamespacePath,
     pub(super) edit: &'r Unpublished<'r>,
     pub(super) delivery: Delivery<'r>,
+    /// See [`Intent::missing`].
+    pub(super) missing: &'r [Arc<Unsettled>],
     /// The changes that the last good view lacks, if the edit is compared with that view. [`Self::check`] finds them.
     pub(super) beyond_last_good: Vec<Arc<Unsettled>>,
 }
@@ -147,7 +153,35 @@ impl<V: Snapshot> Relations<'_, '_, V> {
                 Delivery::Ordinary | Delivery::Urgent | Delivery::Activation | Delivery::Ending(_) => found,
             };
         }
+        if found.is_empty() {
+            self.check_deploy(&may_end)?;
+        }
         Ok(Some(found))
+    }
+
+    /// Any deploy can reach its `ConfigMap` without a stage, so it must be valid in the last good view, with and without
+    /// the running changes. The refusal lasts only until another change has settled, and quotes no value.
+    fn check_deploy(&mut self, may_end: &[Arc<Unsettled>]) -> Result<(), ValidationError<V::Error>> {
+        let missing = self.missing;
+        let Some(oldest) = missing.first() else { return Ok(()) };
+        let withheld: Vec<_> = missing.iter().map(|unsettled| &unsettled.change).collect();
+        let mut unserved = withheld.clone();
+        unserved.retain(|change| !(change.is_running() || change.is_paused() || change.is_activation()));
+        for omitted in [withheld, unserved] {
+            let mut violations = self.violations_without(&omitted)?;
+            if violations.is_empty() {
+                violations = self.violations_after_endings(&omitted, may_end)?;
+            } else {
+                violations.extend(self.blame(&omitted, missing.iter())?);
+            }
+            if !violations.is_empty() {
+                let named = violations.into_iter().find(|found| found.keyword == UNSETTLED_CHANGE);
+                let way_out = named.unwrap_or_else(|| name_needed(oldest)).message;
+                let detail = format!("with the values that pods have, it violates the schema. It is {way_out}");
+                return Err(ValidationError::Refused(Rejection::RolloutRefused { detail }));
+            }
+        }
+        Ok(())
     }
 
     /// Lists the temporary changes of this view, and the unsettled overrides that keep the edit from it for now.

@@ -45,7 +45,7 @@ impl Validator {
         let intent = Intent {
             delivery: delivery_of(spec.terms),
             unchanged: &keys_beneath_temporary_values(view, namespace, listed)?,
-            bases: &[],
+            ..Intent::default()
         };
         self.validate_edit(view, namespace, &Edit::Values(values), intent, actor)
     }
@@ -74,7 +74,7 @@ impl Validator {
                 delivery_of(request.terms)
             },
             unchanged: &unchanged,
-            bases: &[],
+            ..Intent::default()
         };
         match namespace.and_then(|namespace| request.to_edit(&namespace)) {
             Some(edit) => self.validate_edit(view, &request.namespace, &edit, intent, actor),

@@ -294,6 +294,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             source: publication.source.path(),
             edit: &publication.edit,
             delivery: publication.intent.delivery,
+            missing: publication.intent.missing,
             beyond_last_good: Vec::new(),
         };
         relations.check(compares_with_last_good)

@@ -7,6 +7,7 @@ use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::problem::ProblemType;
 use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery, StoreHistory};
+use confman_api::rollout::RolloutView;
 use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate as translate;
 use kube::ResourceExt as _;
@@ -57,23 +58,34 @@ pub(crate) async fn fetch_files_without(
 }
 
 /// Like `fetch_files`, for a stage that gets the last good values and the `changes` at these log indexes. Fails with
-/// [`Error::RolloutMoved`] if the ledger is no longer at `rollout_revision`.
+/// [`Error::RolloutMoved`] if the ledger has moved since `rollout`.
 pub(crate) async fn fetch_stage_files(
     object: &ConfigNamespace,
     projection: &Spec,
-    rollout_revision: u64,
+    rollout: &RolloutView,
     changes: &BTreeSet<u64>,
     client: &OperatorClient,
     context: &Context,
 ) -> Result<Result<Projection, Cause>, Error> {
     let query = build_query(object, projection)?;
-    let response = client.get_stage_projection(&query, rollout_revision, changes).await;
+    let changes = with_applied_deploys(changes, rollout, &projection.config_map_name);
+    let response = client.get_stage_projection(&query, rollout.revision, &changes).await;
     to_files(
         object,
         projection,
         context,
         response.transpose().ok_or(Error::RolloutMoved)?,
     )
+}
+
+/// Adds to `changes` the deploys that `config_map` has got without a canary. No stage or failure takes them from it.
+fn with_applied_deploys(changes: &BTreeSet<u64>, rollout: &RolloutView, config_map: &str) -> BTreeSet<u64> {
+    let listed = rollout.changes.iter();
+    let applied = listed.filter(|change| change.deployed_to.as_deref() == Some(config_map));
+    applied
+        .map(|change| change.index)
+        .chain(changes.iter().copied())
+        .collect()
 }
 
 /// Derives the store's history from its `ConfmanCluster`, because nodes before 0.7.0 do not report it.
@@ -175,4 +187,21 @@ pub(crate) fn classify_error(name: &str, error: ClientError) -> Result<Cause, Er
     let limit = problem.limit.as_ref().map(|limit| format!(" (limit: {limit})"));
     let (detail, limit) = (&problem.detail, limit.unwrap_or_default());
     Ok(reason.with(format!("ConfigMap {name} stays as it is: {detail}{limit}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn failed_deploy_stays_only_in_the_config_map_that_got_it_at_once() {
+        let deploy = json!({"index": 7, "namespace": "/shop", "keys": [], "state": "Failed", "deployedTo": "web"});
+        let rollout = json!({"namespace": "/shop", "revision": 9, "stages": [], "changes": [deploy], "readers": []});
+        let rollout: RolloutView = serde_json::from_value(rollout).expect("a rollout");
+        let stage = BTreeSet::from([8]);
+        assert_eq!(with_applied_deploys(&stage, &rollout, "web"), BTreeSet::from([7, 8]));
+        assert_eq!(with_applied_deploys(&stage, &rollout, "worker"), stage);
+    }
 }

@@ -6,6 +6,7 @@
 mod execute;
 pub(super) mod observe;
 pub(super) mod plan;
+mod readers;
 #[cfg(test)]
 mod tests;
 
@@ -13,7 +14,7 @@ use std::time::Duration;
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
-use confman_crds::ConfigNamespace;
+use confman_crds::{ConfigNamespace, WorkloadStatus};
 
 use crate::error::Error;
 use crate::runtime::context::Context;
@@ -22,6 +23,8 @@ use crate::runtime::context::Context;
 pub(super) struct DeployOwner<'a> {
     pub object: &'a ConfigNamespace,
     pub path: &'a NamespacePath,
+    /// The workloads of its rollout, as the last reconcile saw them.
+    pub workloads: &'a [WorkloadStatus],
     /// `None` while the nodes are down, or the object does not claim its path.
     pub nodes: Option<&'a OperatorClient>,
     pub context: &'a Context,

@@ -134,9 +134,11 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting
 
     let path = translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?;
     let claimed = read_claimed_namespace(&object, &path, context).await;
+    let workloads = progress.watch_progress.as_ref().map(|it| it.workloads.as_slice());
     let deploy_owner = DeployOwner {
         object: &object,
         path: &path,
+        workloads: workloads.unwrap_or_default(),
         nodes: claimed.iter().flatten().next().map(|(connected, _)| &connected.client),
         context,
     };

@@ -43,12 +43,17 @@ impl<'a> DeployRecord<'a> {
             namespace: &version.namespace,
             index: version.position.index,
         };
-        let is_deploy =
-            view.has(Feature::Deploys)? && (view.nonce(&record.nonce(STAGED))?.is_some() || record.is_applied(view)?);
+        let is_deploy = view.has(Feature::Deploys)? && (record.is_staged(view)? || record.is_applied(view)?);
         Ok(is_deploy.then_some(record))
     }
 
-    pub(crate) fn is_applied<V: StateView>(self, view: &V) -> Result<bool, V::Error> {
+    /// Whether the log entry published a deploy ahead of its canary.
+    pub fn is_staged<V: StateView>(self, view: &V) -> Result<bool, V::Error> {
+        Ok(view.nonce(&self.nonce(STAGED))?.is_some())
+    }
+
+    /// Whether the log entry published a deploy that the users of its `ConfigMap` had already.
+    pub fn is_applied<V: StateView>(self, view: &V) -> Result<bool, V::Error> {
         Ok(view.nonce(&self.nonce(APPLIED))?.is_some())
     }
 

@@ -54,6 +54,9 @@ pub struct HeldChange {
     /// Log indexes of the changes among `needs` of which it also replaces a part, as a fix does.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub corrects: BTreeSet<u64>,
+    /// For a deploy without a canary, the `ConfigMap` that has it in every state. Only other readers wait for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deployed_to: Option<String>,
     /// Log index of its last failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_at: Option<u64>,

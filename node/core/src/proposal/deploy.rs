@@ -24,6 +24,9 @@ pub struct PublishDeploy {
     pub changes: BTreeMap<ConfigKey, DeployedValue>,
     /// True if the pods have the values already.
     pub is_applied: bool,
+    /// True if a stage restarts a workload that gets the values over HTTP, or from another `ConfigMap`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_other_readers: bool,
     pub verdict: Option<Verdict>,
 }
 

@@ -25,6 +25,7 @@ impl HeldChange {
             bases: BaseVersions::default(),
             needs: BTreeSet::new(),
             corrects: BTreeSet::new(),
+            deployed_to: None,
             hidden_by: BTreeSet::new(),
             is_remainder: false,
             failed_at: None,

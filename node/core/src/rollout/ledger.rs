@@ -28,16 +28,25 @@ impl Rollout {
         wanted.map(|change| change.index).collect()
     }
 
+    /// The deploys that their `ConfigMap`s have already, and that are staged only for other readers.
+    pub(crate) fn applied_deploys(&self) -> BTreeSet<u64> {
+        let applied = self.entries().filter(|change| change.deployed_to.is_some());
+        applied.map(|change| change.index).collect()
+    }
+
     /// Lists the views that this rollout serves, each as the changes that it leaves out. The first is the last good view,
     /// to which every reader can return.
     pub fn views(&self) -> Vec<Vec<&HeldChange>> {
         let paused = self.indexes(HeldChange::is_paused);
         let selected = &paused | &self.running();
         let activations = self.indexes(HeldChange::is_activation);
-        let mut included = BTreeSet::new();
+        let mut included = BTreeSet::<BTreeSet<u64>>::new();
         for changes in [BTreeSet::new(), paused, selected] {
             included.extend([&changes | &activations, changes]);
         }
+        let deploys = self.applied_deploys();
+        let of_config_maps: Vec<_> = included.iter().map(|changes| changes | &deploys).collect();
+        included.extend(of_config_maps);
         let others = |included: BTreeSet<u64>| {
             self.entries()
                 .filter(|change| !included.contains(&change.index))
@@ -134,6 +143,16 @@ impl Rollout {
     /// Returns every served change to the queue, except activations.
     pub(crate) fn step_back(&mut self, index: u64) {
         self.withdraw(&self.served(), &HeldState::Queued, index);
+    }
+
+    /// Ends a stage that tests only applied deploys. They start again together with a newer change, so that the users of
+    /// their `ConfigMap`s do not wait for what they have already.
+    pub(crate) fn requeue_applied_deploys(&mut self, index: u64) {
+        let running = self.running();
+        let is_in_stage = self.attempt.as_ref().is_some_and(|attempt| attempt.stage.is_some());
+        if is_in_stage && !running.is_empty() && running.is_subset(&self.applied_deploys()) {
+            self.withdraw(&running, &HeldState::Queued, index);
+        }
     }
 
     pub(crate) fn end_empty_attempt(&mut self, index: u64) {

@@ -28,7 +28,7 @@ impl Rollout {
             let mut rest = self.changes.iter().enumerate().skip(at + 1);
             let (next, later) = rest.find(|(_, it)| it.namespace == earlier.namespace)?;
             let is_alike = std::mem::discriminant(&earlier.state) == std::mem::discriminant(&later.state);
-            let is_alike = is_alike && earlier.is_urgent == later.is_urgent;
+            let is_alike = is_alike && earlier.is_urgent == later.is_urgent && earlier.deployed_to == later.deployed_to;
             (is_alike && can_merge(earlier) && can_merge(later)).then_some((at, next))
         });
         let Some((at, next)) = pair else { return false };

@@ -186,6 +186,18 @@ impl RolloutPlan {
         self.reader_stages(usize::MAX).any(|stage| stage.restart)
     }
 
+    /// Whether `spec.rollout` has stages for readers that it does not restart, and that therefore read over HTTP.
+    pub(crate) fn stages_http_readers(&self) -> bool {
+        let is_restarted = |workload: &String| {
+            self.reader_stages(usize::MAX)
+                .any(|stage| stage.restart && stage.health.workloads.contains(workload))
+        };
+        self.reader_stages(usize::MAX).any(|stage| {
+            let selects_clients = !(stage.readers.is_empty() && stage.namespaces.is_empty());
+            selects_clients || !self.has_restart_stage() || !stage.health.workloads.iter().all(is_restarted)
+        })
+    }
+
     /// Whether the operator replaces pods to deliver a change.
     pub fn restarts_pods(&self) -> bool {
         self.has_restart_stage() || self.stages.iter().any(|stage| !stage.config_maps.is_empty())

@@ -95,6 +95,7 @@ impl Rollout {
         if !self.entries().any(is_same) {
             self.changes.push(HeldChange {
                 state: HeldState::Queued,
+                deployed_to: None,
                 ..change.clone()
             });
             self.uncover(history, change)?;

@@ -29,6 +29,14 @@ impl Withheld {
     /// Collects the ledgers of `namespaces`, which list ancestors first. A change is attributed to the first rollout in
     /// which it has failed, or else to the first that lists it.
     pub fn by<'n>(namespaces: impl IntoIterator<Item = &'n Arc<ConfigNamespace>>) -> Self {
+        Self::by_except(namespaces, |_| false)
+    }
+
+    /// Like [`Self::by`], without the entries that `is_exempt`.
+    pub(crate) fn by_except<'n>(
+        namespaces: impl IntoIterator<Item = &'n Arc<ConfigNamespace>>,
+        is_exempt: impl Fn(&HeldChange) -> bool,
+    ) -> Self {
         let mut found = BTreeMap::<_, (&NamespacePath, &HeldChange)>::new();
         let id = |change: &HeldChange| (change.index, change.first_index);
         let rank = |change: &HeldChange| {
@@ -42,10 +50,10 @@ impl Withheld {
             };
             for (position, change) in rollout.entries().enumerate() {
                 // Thousands of siblings can list the same changes, and a repeat needs no lookup.
-                if previous
+                let is_repeat = previous
                     .get(position)
-                    .is_some_and(|seen| id(seen) == id(change) && rank(seen) == rank(change))
-                {
+                    .is_some_and(|seen| id(seen) == id(change) && rank(seen) == rank(change));
+                if is_repeat || is_exempt(change) {
                     continue;
                 }
                 let listed = (&namespace.path, change);

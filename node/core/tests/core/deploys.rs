@@ -5,11 +5,15 @@ use confman_core::digest::Digest;
 use confman_core::entry::EntryMeta;
 use confman_core::namespace::{Governance, NamespaceSettings, governance_digest};
 use confman_core::outcome::{Outcome, Rejection};
-use confman_core::proposal::{Command, DeployedValue, Precondition, PublishDeploy, UpdateEntryMetadata};
+use confman_core::proposal::{
+    Command, DeployedValue, MoveRollout, Precondition, PublishDeploy, RolloutStep, UpdateEntryMetadata,
+};
+use confman_core::rollout::{Batch, HeldState, Rollout};
+use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::verdict::Verdict;
 use confman_testing::builders::{caller, key, path, result_label, settings, value, workflow};
 use confman_testing::world::World;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::governance::payments;
 
@@ -55,6 +59,7 @@ fn deploy(at: &str, name: &str) -> PublishDeploy {
         user: Some("ci/ada\n".to_owned()),
         changes: [(key(name), change)].into(),
         is_applied: false,
+        has_other_readers: false,
         verdict: None,
     }
 }
@@ -158,4 +163,87 @@ fn approver_rules_and_secrets_are_reported_before_a_freeze() {
     assert_eq!(publish(&mut world, command.clone()), "Frozen");
     command.verdict.insert(Verdict::default()).rules.sensitive = true;
     assert_eq!(publish(&mut world, command), "InvalidField");
+}
+
+/// The rollout has a stage that restarts the users of the `ConfigMap`, and then the stages `later`.
+fn world_with_stages(version: u16, later: &[Value]) -> World {
+    let canary = json!({"name": "canary", "restart": true, "pods": {"number": 1},
+        "health": {"workloads": ["Deployment web"]}});
+    let stages: Vec<_> = [&canary].into_iter().chain(later).collect();
+    let mut settings = accepting(FOLDER, payments(None));
+    let safeguards = json!({"rollout": {"stages": stages}});
+    settings
+        .labels
+        .insert(SAFEGUARDS_LABEL.to_owned(), safeguards.to_string());
+    let mut world = World::created_at(version, workflow(1));
+    world.add_namespace("/payments", payments(None));
+    loosen(&mut world, "/payments", settings);
+    world
+}
+
+fn http_stage() -> Value {
+    json!({"name": "api", "isManual": true, "pods": {"number": 1}, "health": {"workloads": ["Deployment api"]}})
+}
+
+fn applied_deploy() -> PublishDeploy {
+    PublishDeploy {
+        is_applied: true,
+        ..deploy("/payments", "web¦port")
+    }
+}
+
+fn ledger(world: &World) -> Rollout {
+    let namespace = world.namespace("/payments").expect("a namespace");
+    namespace.active_rollout().expect("a rollout").clone()
+}
+
+#[test]
+fn applied_deploy_is_staged_only_if_the_stages_have_other_readers() {
+    let by_key = json!({"name": "api", "readers": ["key:api"]});
+    let same_workload = json!({"name": "half", "pods": {"percent": 50}, "health": {"workloads": ["Deployment web"]}});
+    for (version, later, has_other_readers, expected) in [
+        (7, vec![http_stage()], false, None),
+        (8, vec![http_stage()], false, Some("web")),
+        (8, vec![by_key], false, Some("web")),
+        (8, vec![], true, Some("web")),
+        (8, vec![], false, None),
+        (8, vec![same_workload], false, None),
+    ] {
+        let mut world = world_with_stages(version, &later);
+        let command = PublishDeploy {
+            has_other_readers,
+            ..applied_deploy()
+        };
+        assert_eq!(publish(&mut world, command), "ok");
+        let changes = ledger(&world).changes;
+        let staged = changes.first().map(|change| change.deployed_to.as_deref());
+        assert_eq!(staged, expected.map(Some), "version {version}: {later:?}");
+    }
+}
+
+#[test]
+fn later_deploy_does_not_wait_behind_an_applied_one() {
+    let mut world = world_with_stages(8, &[http_stage()]);
+    assert_eq!(publish(&mut world, applied_deploy()), "ok");
+    let Rollout { revision, changes, .. } = ledger(&world);
+    let changes = changes.iter().map(|change| change.index).collect();
+    let start = MoveRollout {
+        namespace: path("/payments"),
+        revision,
+        step: RolloutStep::Start,
+        batch: Some(Batch { revision, changes }),
+    };
+    world.apply(Command::MoveRollout(start)).expect("it starts");
+
+    let mut later = deploy("/payments", "web¦port");
+    later.id = "f".repeat(12);
+    for change in later.changes.values_mut() {
+        change.before = Some(Digest::of(b"80"));
+        change.value = Some(value("81"));
+    }
+    assert_eq!(publish(&mut world, later), "ok");
+    let rollout = ledger(&world);
+    let states: Vec<_> = rollout.changes.iter().map(|change| change.state.clone()).collect();
+    assert_eq!(states, [HeldState::Queued, HeldState::Queued]);
+    assert_eq!(rollout.attempt, None);
 }

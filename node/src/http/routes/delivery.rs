@@ -9,6 +9,7 @@ use std::sync::Arc;
 use confman_api::delivery::{DeliveryState, DeliveryView};
 use confman_core::access::Action;
 use confman_core::audit::StoredSentence;
+use confman_core::deploy::DeployRecord;
 use confman_core::folder_owner::awaited_folders;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
@@ -206,8 +207,16 @@ fn receiving_rollouts<'n>(
     found
 }
 
-/// Returns whether a rollout or watch has tested the delivered change at log `index`.
+/// Returns whether a rollout or watch has tested the delivered change at log `index`. None tests an applied deploy on
+/// the users of its `ConfigMap`.
 pub(super) fn was_monitored(view: &SnapshotView<'_>, source: &NamespacePath, index: u64) -> Result<bool, ReadError> {
+    let deploy = DeployRecord {
+        namespace: source,
+        index,
+    };
+    if deploy.is_applied(view)? {
+        return Ok(false);
+    }
     for (owner, rollout) in receiving_rollouts(view.namespaces(), source) {
         if rollout.enabled_at < Some(index) && !was_skipped(view, owner, index)? && !was_untested(view, owner, index)? {
             return Ok(true);

@@ -19,6 +19,7 @@ use kube::ResourceExt as _;
 use super::DeployOwner;
 use super::observe::{ObservedMap, list_users};
 use super::plan::{NodeRequest, Planned};
+use super::readers::has_other_readers;
 use crate::config_map::first_values::{find_open_request, has_no_keys};
 use crate::config_map::plan::{ConfigMapWrite, plan_copy, plan_deploys};
 use crate::config_map::{self, content, source};
@@ -102,7 +103,9 @@ async fn ask_nodes(
             deploys.on(Event::Withdrawn);
         }
         NodeRequest::Record(unrecorded) => {
-            let obstacle = publish(nodes, &unrecorded.into_request(owner.path.clone(), name)).await?;
+            let mut request = unrecorded.into_request(owner.path.clone(), name);
+            request.has_other_readers = has_other_readers(owner.object, owner.workloads, &request);
+            let obstacle = publish(nodes, &request).await?;
             deploys.on(obstacle.map_or(Event::Recorded, Event::RecordDelayed));
         }
         NodeRequest::Stage(pending, temporary) => {

@@ -60,7 +60,7 @@ pub(crate) struct Store {
     pub progress: DeployProgress,
     /// Its permanent files as all pods get them, and then without the changes that are baking.
     pub permanent: Vec<Content>,
-    /// Whether any change of the namespace is queued, running or baking.
+    /// Whether any change of the namespace is queued, running or baking. An applied deploy does not count.
     pub is_busy: bool,
     /// Its files that have a temporary value in the last good view.
     pub temporary: Content,
@@ -84,7 +84,7 @@ impl Store {
             progress,
             permanent: views.iter().map(content::permanent_files).collect(),
             temporary: views.last().map(content::temporary_files).unwrap_or_default(),
-            is_busy: changes.any(|change| change.state != RolloutChangeState::Failed),
+            is_busy: changes.any(|change| change.state != RolloutChangeState::Failed && change.deployed_to.is_none()),
             rollout: state.map(|state| Rollout::of(&state.view)).unwrap_or_default(),
         }
     }
@@ -190,9 +190,7 @@ async fn read_store(
     let mut views = Vec::new();
     if let Some(RolloutState { view, stage_views, .. }) = rollout.as_ref().filter(|_| has_restart_stage(&object.spec)) {
         for stage in stage_views.last_chunk::<2>().into_iter().flatten() {
-            views.push(
-                source::fetch_stage_files(object, projection, view.revision, &stage.changes, nodes, context).await?,
-            );
+            views.push(source::fetch_stage_files(object, projection, view, &stage.changes, nodes, context).await?);
         }
     } else {
         views.push(source::fetch_files(object, projection, nodes, context).await?);

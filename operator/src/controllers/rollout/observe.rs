@@ -231,11 +231,10 @@ impl<'a> RolloutOwner<'a> {
         found: &mut StagedProjection,
     ) -> Result<(), Error> {
         if let Entry::Vacant(entry) = found.contents.entry(changes) {
-            let revision = state.view.revision;
             let files = source::fetch_stage_files(
                 self.object,
                 projection,
-                revision,
+                &state.view,
                 entry.key(),
                 self.node_client,
                 self.context,

@@ -246,6 +246,7 @@ impl Record {
             user: self.user,
             files: self.files,
             is_applied: true,
+            has_other_readers: false,
         }
     }
 }
@@ -465,6 +466,7 @@ impl Deploys {
             user: deploy.user.clone(),
             files: self.to_deployed(&edit),
             is_applied: false,
+            has_other_readers: false,
         }
     }
 

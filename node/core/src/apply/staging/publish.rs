@@ -10,7 +10,7 @@ use crate::effect::spring_may_merge;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
-use crate::proposal::Command;
+use crate::proposal::{Command, PublishDeploy};
 use crate::rollout::{HeldChange, Rollout, governing_rollout};
 use crate::safeguards::RolloutScope;
 use crate::state::{Change, StateView};
@@ -27,8 +27,8 @@ pub(super) struct Publish<'a> {
     /// For each key, the log index of the temporary change that has the same value, if any.
     repeats: BTreeSet<Option<u64>>,
     validated: Option<&'a ValidatedViews>,
-    /// True for a deploy that the pods of its own namespace have already.
-    is_applied: bool,
+    /// Set for a deploy that the users of its `ConfigMap` have already.
+    applied: Option<&'a PublishDeploy>,
 }
 
 /// How a change concerns the readers of one rollout.
@@ -57,8 +57,11 @@ impl<'a> Publish<'a> {
             unshielded_keys: BTreeSet::new(),
             repeats: BTreeSet::new(),
             validated: command.verdict().and_then(|verdict| verdict.views.as_deref()),
-            is_applied: matches!(command, Command::PublishDeploy(deploy) if deploy.is_applied),
+            applied: None,
         };
+        if let Command::PublishDeploy(deploy) = command {
+            publish.applied = deploy.is_applied.then_some(deploy);
+        }
         for row in rows {
             if let Change::PutVersion(version) = row {
                 publish
@@ -158,8 +161,15 @@ impl<'a> Publish<'a> {
             }
             return Ok(());
         }
-        if self.is_applied && !owner.path.is_below(&change.namespace) {
-            return accept_at_once(context, history, rollout, &change);
+        if let Some(deploy) = self.applied.filter(|_| !owner.path.is_below(&change.namespace)) {
+            if !context.has(Feature::StagedDeploys) || !stages_other_readers(owner, rollout, deploy) {
+                return accept_at_once(context, history, rollout, &change);
+            }
+            change.deployed_to = Some(deploy.config_map.clone());
+            rollout.enqueue(change);
+            // Whatever was rendered for the `ConfigMap` at the earlier revision lacks it.
+            rollout.mark_moved(index);
+            return Ok(());
         }
         // Making a temporary value permanent, or extending it, changes nothing for the readers that have it.
         if let Some(repeated) = self.repeated_change() {
@@ -173,6 +183,9 @@ impl<'a> Publish<'a> {
                 rollout.mark_switched(index);
                 return Ok(());
             }
+        }
+        if !change.is_urgent && change.namespace == owner.path {
+            rollout.requeue_applied_deploys(index);
         }
         rollout.enqueue(change);
         self.start_if_urgent(context, owner, rollout);
@@ -269,6 +282,16 @@ impl<'a> Publish<'a> {
             rollout.enter_stage(&plan, 0, *index, context.time);
         }
     }
+}
+
+/// Whether the rollout of `owner` has stages for readers of the applied `deploy` that do not use its `ConfigMap`.
+fn stages_other_readers(owner: &ConfigNamespace, rollout: &Rollout, deploy: &PublishDeploy) -> bool {
+    if owner.path != deploy.namespace || rollout.scope == RolloutScope::Watch {
+        return false;
+    }
+    // It was validated together with the earlier deploys, so no reader may get it ahead of them unchecked.
+    let follows_deploy = rollout.unfinished().any(|change| change.deployed_to.is_some());
+    deploy.has_other_readers || follows_deploy || owner.rollout_plan().is_some_and(|plan| plan.stages_http_readers())
 }
 
 fn accept_at_once<V: StateView>(

@@ -122,6 +122,7 @@ fn with_withheld_above<V: StateView>(
         {
             rollout.changes.push(HeldChange {
                 state: HeldState::Queued,
+                deployed_to: None,
                 ..change.clone()
             });
         }

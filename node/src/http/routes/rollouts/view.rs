@@ -284,6 +284,7 @@ fn change_view(
         is_activation: change.is_activation(),
         is_urgent: change.is_urgent,
         standby: request.as_ref().and_then(|request| request.terms.standby),
+        deployed_to: change.deployed_to.clone(),
         request_name: request.and_then(|it| it.object).map(|it| it.name),
         keys: change.keys().take(MAX_LISTED_KEYS).cloned().collect(),
         state: change_state,
@@ -305,6 +306,7 @@ fn automatic_undo(
     } else {
         let is_undoable = effective_workflow(iter_lineage(lineage)).auto_undo_window().is_some()
             && change.first_index == index
+            && change.deployed_to.is_none()
             && !change.versions.is_empty();
         direct_write_id(index).filter(|_| is_undoable).zip(Some(Digest::ZERO))
     };

@@ -22,13 +22,20 @@ use crate::storage::recovery::assert_succeeded;
 
 /// The folder `web` of the region accepts deploys, and has the file `a` with the text `old`.
 async fn accepting(governance: Value, has_rollout: bool) -> Site {
+    let stages = Vec::from_iter(has_rollout.then(restart_stage));
+    Box::pin(accepting_with_stages(governance, &stages)).await
+}
+
+fn restart_stage() -> Value {
+    json!({"name": "one", "pods": {"number": 1}, "restart": true, "health": {"workloads": ["Deployment web"]}})
+}
+
+async fn accepting_with_stages(governance: Value, stages: &[Value]) -> Site {
     let site = Site::new(json!({}), json!({})).await;
     site.publish(REGION, json!({"web¦a": "old"})).await;
     let mut labels = json!({DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#});
-    if has_rollout {
-        let health = json!({"workloads": ["Deployment web"]});
-        let stage = json!({"name": "one", "pods": {"number": 1}, "restart": true, "health": health});
-        labels["confman.io/safeguards"] = json!({"rollout": {"stages": [stage]}}).to_string().into();
+    if !stages.is_empty() {
+        labels["confman.io/safeguards"] = json!({"rollout": {"stages": stages}}).to_string().into();
     }
     let governance = merged(
         json!({"roles": {"viewer": ["user:system:confman-courier"]}}),
@@ -54,6 +61,7 @@ fn deploy(site: &Site, id: u8, files: &[(&str, Option<&str>, &str)]) -> DeployRe
         user: Some("ada".to_owned()),
         files: files.collect(),
         is_applied: false,
+        has_other_readers: false,
     }
 }
 
@@ -439,4 +447,93 @@ async fn stored_spring_file_that_violates_the_schema_is_served_and_blocks_no_oth
     let request = site.publish(REGION, values).await;
     site.undo(&request).await;
     assert_eq!(projected(&site).await.data["application.yml"], stored);
+}
+
+fn applied(request: DeployRequest) -> DeployRequest {
+    DeployRequest {
+        is_applied: true,
+        ..request
+    }
+}
+
+fn tls_schema() -> Value {
+    let schema = json!({"if": {"properties": {"web/mode": {"const": "tls"}}, "required": ["web/mode"]},
+        "then": {"required": ["web/cert"]}});
+    json!({"schema": {"inline": schema.to_string()}})
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deploy_is_denied_and_not_recorded_while_pods_lack_what_the_schema_requires() {
+    for is_aborted in [false, true] {
+        let site = accepting(tls_schema(), true).await;
+        let certificate = site.publish(REGION, json!({"web¦cert": "value-of-cert"})).await;
+        if is_aborted {
+            site.decide(REGION, "abort", &certificate).await;
+        }
+        let request = deploy(&site, 1, &[("mode", None, "tls")]);
+        let verdict = json!(dry_run(&site, &request).await);
+        assert_eq!(verdict["verdict"], "refused", "{verdict}");
+        let cause = verdict["cause"].as_str().expect("a cause");
+        for part in ["web/cert", "kubectl confman rollout"] {
+            assert!(cause.contains(part), "{cause}");
+        }
+        assert!(!cause.contains("value-of"), "{cause}");
+        let request = applied(request);
+        assert!(matches!(publish(&site, &request).await, DeployVerdict::Waiting { .. }));
+
+        site.operate(REGION, RolloutStep::Retry).await.expect("it is queued");
+        assert_eq!(finish_rollout(&site).await, Ok(()));
+        assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deploy_may_need_an_earlier_deploy_that_is_rolling_out() {
+    let site = accepting(tls_schema(), true).await;
+    let certificate = deploy(&site, 1, &[("cert", None, "pem")]);
+    assert_eq!(publish(&site, &certificate).await, DeployVerdict::Accepted);
+    let request = deploy(&site, 2, &[("mode", None, "tls")]);
+    assert_eq!(dry_run(&site, &request).await, DeployVerdict::Accepted);
+    let verdict = publish(&site, &applied(request)).await;
+    assert!(matches!(verdict, DeployVerdict::Waiting { .. }), "{verdict:?}");
+}
+
+/// Returns the file `a` as the two applications of [`Site::views`] get it.
+async fn read_over_http(site: &Site) -> Vec<Value> {
+    let views = site.views(REGION).await;
+    views.iter().flat_map(|view| view.values().cloned()).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn applied_deploy_reaches_http_readers_through_their_stage() {
+    let manual = json!({"name": "api", "readers": ["key:reader"], "isManual": true});
+    let site = accepting_with_stages(auto_undo(), &[restart_stage(), manual]).await;
+    let first = applied(deploy(&site, 1, &[("a", Some("old"), "new")]));
+    assert_eq!(publish(&site, &first).await, DeployVerdict::Accepted);
+    assert_eq!(read_over_http(&site).await, ["old", "old"]);
+    let refusal = finish_rollout(&site).await.expect_err("the stage is manual");
+    assert!(refusal.contains("waits for a reviewer"), "{refusal}");
+    assert_eq!(read_over_http(&site).await, ["new", "old"]);
+
+    let cause = "the reader crashes".to_owned();
+    site.operate(REGION, RolloutStep::Fail { cause })
+        .await
+        .expect("it fails");
+    assert_eq!(read_over_http(&site).await, ["old", "old"]);
+    let state = site.operator_state(REGION).await;
+    assert_eq!(state.view.changes[0].deployed_to.as_deref(), Some("web"));
+    assert!(state.undos.is_empty());
+    // The `ConfigMap` keeps it, so the next deploy builds on it.
+    let second = deploy(&site, 2, &[("a", Some("new"), "newer")]);
+    assert_eq!(publish(&site, &second).await, DeployVerdict::Accepted);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn promotion_does_not_call_an_applied_deploy_delivered() {
+    let site = accepting(json!({}), true).await;
+    let request = applied(deploy(&site, 1, &[("a", Some("old"), "new")]));
+    assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
+    let body = json!({"namespace": site.paths[REGION], "keys": ["web¦a"]});
+    let found = site.tree.user("eve").post("/promotion/source", body).await.json();
+    assert_eq!(found["summary"], "published, not monitored (1 key)");
 }

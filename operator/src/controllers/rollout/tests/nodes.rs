@@ -388,6 +388,7 @@ impl Nodes {
             is_activation: change.is_activation(),
             is_urgent: change.is_urgent,
             standby: None,
+            deployed_to: change.deployed_to.clone(),
             keys: change.keys().cloned().collect(),
             state,
             message,

@@ -114,6 +114,7 @@ impl Nodes {
             user: request.user.clone(),
             changes: BTreeMap::new(),
             is_applied: request.is_applied,
+            has_other_readers: request.has_other_readers,
             verdict: None,
         };
         let is_new = self.deploy_progress(&request.id) == DeployProgress::Unknown;

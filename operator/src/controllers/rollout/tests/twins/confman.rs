@@ -94,6 +94,7 @@ impl Confman {
                 user: None,
                 files: files.iter().map(to_deployed).collect(),
                 is_applied: true,
+                has_other_readers: false,
             });
             assert_eq!(verdict, confman_api::deploy::DeployVerdict::Accepted);
         }
@@ -215,6 +216,7 @@ impl Confman {
                     user: None,
                     files: [(file, DeployedFile { before, content: None })].into(),
                     is_applied: true,
+                    has_other_readers: false,
                 });
             }
             for (file, text) in files.into_iter().flatten() {
