@@ -94,6 +94,10 @@ with_terms! {
         /// `spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub contributors: Vec<String>,
+        /// For each author of unpublished edits, the digests of the values that they replaced, by key. An author stops being a
+        /// contributor once those values are back.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        pub replaced: BTreeMap<String, BTreeMap<String, String>>,
         /// The keys that the edit deletes because `prune` is set.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub deletes: Vec<String>,

@@ -283,6 +283,10 @@ pub struct ReviewView {
     /// nodes do not know their members. Empty once the request is decided.
     #[schema(value_type = Vec<String>)]
     pub eligible_approvers: BTreeSet<Principal>,
+    /// For an open request whose requester needs no review: the other authors, if they do.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub authors_needing_review: BTreeSet<Principal>,
     /// Keys that have changed since submission, so that approving the request would publish nothing. These are: keys of
     /// an open change set that have a newer version, deleted keys of any open request that would now reveal a different
     /// inherited value, and keys that have changed since `expectedRevision`.
@@ -667,7 +671,8 @@ pub struct DecisionBody {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct DismissalBody {
-    /// The person whose approval is dismissed, such as `user:ada`.
+    /// The person whose approval is dismissed, such as `user:ada`; or an author of an unreviewed request, which then returns
+    /// to review.
     #[schema(value_type = String)]
     pub approver: Principal,
     /// The reason, for the audit log: at most 2 KiB.

@@ -197,3 +197,4 @@ pub const COMPOSABLE_SETTINGS_VERSION: u16 = Feature::ComposableSettings.version
 pub const CURRENT_RULES_VERSION: u16 = Feature::CurrentRules.version();
 pub const STAGED_READS_VERSION: u16 = Feature::StagedReads.version();
 pub const CONTRIBUTION_VERSION: u16 = Feature::Contribution.version();
+pub const UNREVIEWED_AUTHORS_VERSION: u16 = Feature::UnreviewedAuthors.version();

@@ -14,7 +14,14 @@ use crate::value::ConfigValue;
 /// Longest part of a request's name taken from the `ConfigSet`, leaving space for the nonce suffix.
 const MAX_PREFIX_CHARS: usize = 200;
 
+/// Limits what [`ReplacedValues`] adds to the object for each author.
+const MAX_REPLACED_KEYS: usize = 20;
+
 pub type KeyValues = BTreeMap<ConfigKey, ConfigValue>;
+
+/// For each author of unpublished edits, the keys that they changed, each with the digest of its value before any of those
+/// edits, or no text if it had none. An author is left out if that does not describe all that they did.
+pub type ReplacedValues = BTreeMap<String, BTreeMap<String, String>>;
 
 /// A `ConfigSet` that is being written.
 pub struct NewConfigSet<'a> {
@@ -43,6 +50,7 @@ pub struct StoredEdit<'a> {
     pub nonce: &'a str,
     pub author: &'a String,
     pub contributors: &'a [String],
+    pub replaced: &'a ReplacedValues,
     pub deletes: &'a [String],
     /// The edit's terms, or `None` if they are invalid.
     pub terms: Option<Terms>,
@@ -76,6 +84,7 @@ pub struct NewEdit {
     pub reason: Option<String>,
     /// The authors besides the user who writes the edit. Like that user, they cannot approve it.
     pub contributors: Vec<String>,
+    pub replaced: ReplacedValues,
     pub terms: Terms,
 }
 
@@ -95,6 +104,35 @@ impl StoredConfigSet<'_> {
     fn unpublished_authors(&self) -> impl Iterator<Item = &String> {
         let edit = self.unpublished_edit().into_iter();
         edit.flat_map(|edit| edit.contributors.iter().chain([edit.author]))
+    }
+
+    /// The keys of unpublished edits that `new` still requests with another value than they had before. An author without
+    /// any has no part in `new`.
+    fn still_replaced(&self, new: &NewConfigSet<'_>, deletes: &[String]) -> ReplacedValues {
+        let unpublished = self.unpublished_edit().map(|edit| edit.replaced.clone());
+        let mut replaced = unpublished.unwrap_or_default();
+        for keys in replaced.values_mut() {
+            keys.retain(|name, before| {
+                let value = ConfigKey::parse(name).ok().and_then(|key| new.values.get(&key));
+                value.map_or_else(|| deletes.contains(name), |it| it.digest().to_string() != *before)
+            });
+        }
+        replaced
+    }
+
+    /// The keys that writing `new` changes, as in [`ReplacedValues`]. `None` if the write does something else.
+    fn replaced_by(&self, new: &NewConfigSet<'_>) -> Option<BTreeMap<String, String>> {
+        let has_same_options = self.terms == Some(new.terms) && self.prune == new.prune;
+        let old = self.values.as_ref().filter(|_| has_same_options)?;
+        let mut replaced = BTreeMap::new();
+        let keys = old.keys().chain(new.values.keys());
+        for key in keys.filter(|key| old.get(*key) != new.values.get(*key)) {
+            let mut earlier = self.unpublished_edit().into_iter().flat_map(|it| it.replaced.values());
+            let first = earlier.find_map(|changed| changed.get(key.as_str())).cloned();
+            let before = first.or_else(|| old.get(key).map(|value| value.digest().to_string()));
+            replaced.insert(key.as_str().to_owned(), before.unwrap_or_default());
+        }
+        (!replaced.is_empty()).then_some(replaced)
     }
 
     /// Returns the last edit if its request can still be published.
@@ -136,16 +174,21 @@ pub fn classify_write(
     now: Timestamp,
 ) -> Result<WriteKind, EditError> {
     let published = stored.map(|stored| stored.status.published_keys).unwrap_or_default();
-    let authors = stored.into_iter().flat_map(StoredConfigSet::unpublished_authors);
+    let deletes = keys_to_prune(new.prune, published, new.values.keys().map(ConfigKey::as_str));
+    let (authors, replaced) = stored
+        .map(|stored| track_authors(stored, new, &deletes, username))
+        .unwrap_or_default();
     let others: BTreeSet<_> = authors
+        .iter()
         .chain(new.on_behalf_of)
         .filter(|name| *name != username)
         .collect();
     let edit = NewEdit {
         terms: request_terms(stored.and_then(|stored| stored.terms), new.terms, now)?,
-        deletes: keys_to_prune(new.prune, published, new.values.keys().map(ConfigKey::as_str)),
+        deletes,
         reason: request_reason(stored, new),
         contributors: others.into_iter().cloned().collect(),
+        replaced,
     };
     if stored.is_some_and(|stored| stored.is_unchanged_by(new, &edit)) {
         return Ok(WriteKind::Unchanged);
@@ -158,6 +201,28 @@ pub fn classify_write(
         return Err(EditError::TooManyContributors(edit.contributors.len()));
     }
     Ok(WriteKind::Edit(edit))
+}
+
+/// Returns the authors of unpublished edits who still have a part in `new`, and what they and `username` have replaced.
+fn track_authors(
+    stored: &StoredConfigSet<'_>,
+    new: &NewConfigSet<'_>,
+    deletes: &[String],
+    username: &str,
+) -> (BTreeSet<String>, ReplacedValues) {
+    let mut replaced = stored.still_replaced(new, deletes);
+    let mut authors: BTreeSet<String> = stored.unpublished_authors().cloned().collect();
+    authors.retain(|name| !replaced.get(name).is_some_and(BTreeMap::is_empty));
+
+    let earlier = replaced.remove(username);
+    let is_tracked = earlier.is_some() || !authors.contains(username);
+    if let Some(mut keys) = stored.replaced_by(new).filter(|_| is_tracked) {
+        keys.extend(earlier.unwrap_or_default());
+        replaced.insert(username.to_owned(), keys);
+    }
+    // Nothing tells which keys a person in `onBehalfOf` wrote.
+    replaced.retain(|name, keys| (1..=MAX_REPLACED_KEYS).contains(&keys.len()) && !new.on_behalf_of.contains(name));
+    (authors, replaced)
 }
 
 /// Rejects an edit with more `keys`, listed and pruned together, than one request can have.

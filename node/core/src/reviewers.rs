@@ -28,6 +28,7 @@ use counting::{Approval, Candidates};
 pub use machines::{is_key_of_contributor, rules_for_machine};
 pub use new_admins::describe_awaited_admins;
 pub use own_approval::{OwnApproval, assess_approval, is_waiting_for};
+pub use unreviewed::authors_needing_review;
 
 /// The approvals of a request that currently count, and how many it needs.
 #[derive(Clone, Debug, PartialEq, Eq)]

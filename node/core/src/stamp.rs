@@ -117,6 +117,7 @@ pub struct GovernanceStatement {
     /// [`crate::namespace::governance_digest`] of the settings.
     pub governance_digest: Digest,
     /// [`stamp_digest`] of the preceding stamp; `None` on creation. Prevents the replay of an older, laxer spec.
+    /// That is the stamp in force, except while review is off and the spec carries another user's edit along.
     #[serde(default)]
     pub previous: Option<Digest>,
     pub user: StampedUser,

@@ -68,6 +68,8 @@ struct WaitingRequest {
     /// True if the request must be published by a person, so that the schedule skips it.
     is_manual: bool,
     is_standby: bool,
+    /// With none, the request rests on its authors' API keys, which the rules' revision does not cover.
+    required_approvals: u8,
     /// False for governance requests, which are exempt from their own namespace's freeze, and for urgent ones.
     waits_for_freeze: bool,
     retry_at: Option<Instant>,
@@ -84,6 +86,7 @@ impl WaitingRequest {
             submitted_at: request.steps.first().map(|step| step.at),
             is_manual: request.waits_for_publisher || request.is_standby(),
             is_standby: request.is_standby(),
+            required_approvals: request.required_approvals,
             waits_for_freeze: request.spec().is_some() && !request.terms.urgent,
             available_until: request.available_until(),
             namespace: request.namespace,
@@ -103,7 +106,8 @@ impl WaitingRequest {
         } else {
             RECOUNT_INTERVAL
         };
-        last.rules_revision != current.rules_revision || (self.is_manual && current.at > last.at + interval)
+        let is_polled = self.is_manual || self.required_approvals == 0;
+        last.rules_revision != current.rules_revision || (is_polled && current.at > last.at + interval)
     }
 }
 
@@ -351,6 +355,7 @@ mod tests {
             submitted_at: None,
             is_manual: true,
             is_standby: true,
+            required_approvals: 1,
             waits_for_freeze: true,
             retry_at: None,
             available_until: Some(seconds(60)),
@@ -395,6 +400,21 @@ mod tests {
             schedule.waiting.insert(request_id("off"), standby("/shop"));
             schedule.follow_time_resets(resets);
             assert_eq!(schedule.waiting.len(), kept);
+        }
+    }
+
+    #[test]
+    fn scheduled_request_is_recounted_after_any_write_only_if_unreviewed() {
+        for required_approvals in [0, 1] {
+            let scheduled = WaitingRequest {
+                is_manual: false,
+                is_standby: false,
+                required_approvals,
+                available_until: None,
+                counted: Some(recount(0, 1)),
+                ..standby("/shop")
+            };
+            assert_eq!(scheduled.needs_recount(&recount(40, 2)), required_approvals == 0);
         }
     }
 

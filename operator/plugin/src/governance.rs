@@ -70,9 +70,18 @@ pub(crate) struct GovernanceState<'a> {
 impl<'a> GovernanceState<'a> {
     /// Returns the freeze message if a freeze keeps an approved change from being applied.
     pub(crate) fn hold_reason(&self) -> Option<&'a str> {
+        self.pending_message(FROZEN)
+    }
+
+    /// Returns why the change needs an approval. While review is off, it does if it carries someone else's edit.
+    pub(crate) fn review_reason(&self) -> Option<&'a str> {
+        self.pending_message("WaitingForReviews")
+    }
+
+    fn pending_message(&self, reason: &str) -> Option<&'a str> {
         let mut conditions = self.conditions.iter();
-        let held = conditions.find(|it| it.type_ == "GovernancePending" && it.reason == FROZEN)?;
-        Some(&held.message)
+        let pending = conditions.find(|it| it.type_ == "GovernancePending" && it.reason == reason)?;
+        Some(&pending.message)
     }
 }
 

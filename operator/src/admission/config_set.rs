@@ -31,10 +31,15 @@ fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(Option<ConfigSet
 pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (stored, new) = parse_old_and_new(request)?;
     validate("spec", &new.spec)?;
-    let edit = match config_set::classify_write(stored.as_ref(), &new, &request.user_info.username, signer::now())? {
+    let username = &request.user_info.username;
+    let (effect, replaced) = config_set::classify_and_track_write(stored.as_ref(), &new, username, signer::now())?;
+    let edit = match effect {
         WriteEffect::Unchanged => stored.and_then(|stored| stored.spec.edit),
         WriteEffect::Empty => None,
-        WriteEffect::Edit(spec) => Some(stamp_edit(admission, request, &new, *spec).await?),
+        WriteEffect::Edit(spec) => Some(ConfigSetEdit {
+            replaced,
+            ..stamp_edit(admission, request, &new, *spec).await?
+        }),
     };
     Ok(match edit {
         edit if edit == new.spec.edit => Vec::new(),

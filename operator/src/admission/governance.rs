@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use confman_api::canonical_json::canonical_json;
+use confman_api::cluster_version::UNREVIEWED_AUTHORS_VERSION;
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::internal::Decision;
@@ -69,6 +70,7 @@ where
     if let Some((stored, observed_generation)) = write.stored.filter(|_| !request.dry_run) {
         await_status(admission, stored, observed_generation).await;
     }
+    let carried = find_carried_edit(&write, active_stamp, &request.user_info.username);
     let statement = GovernanceStatement {
         user: super::signer::to_stamped_user(&request.user_info, &write.cluster)?,
         cluster_id: write.cluster.id,
@@ -76,11 +78,30 @@ where
         name: name.to_owned(),
         path: write.path,
         governance_digest: write.digest,
-        previous: active_stamp,
+        previous: carried.or(active_stamp),
         time: super::signer::now(),
     };
     let stamp = admission.signer.attach_mac(statement, request.dry_run)?;
     Ok(patch_stamp_annotation(write.new, &stamp_to_annotation(&stamp)))
+}
+
+/// While review is off, returns the digest of the stored stamp if `write` carries along an edit by someone else that is not
+/// in force. The new stamp names that one, and the nodes accept it only if they know who wrote what. Renewing the stamp
+/// takes the whole spec over instead.
+fn find_carried_edit<K: Resource>(
+    write: &GovernanceWrite<'_, K>,
+    active_stamp: Option<Digest>,
+    username: &str,
+) -> Option<Digest> {
+    let applies = write.cluster.is_review_off
+        && write.cluster.version >= UNREVIEWED_AUTHORS_VERSION
+        && get_stamp_annotation(write.new) != Some(RESTAMP_VALUE);
+    let (object, _) = write.stored.filter(|_| applies)?;
+    let stored = translate::mac::parse_governance_stamp(object.meta().annotations.as_ref()?)?;
+    // The user's own last edit may itself carry one.
+    let is_only_own = stored.statement.user.username == username && stored.statement.previous == active_stamp;
+    let digest = translate::mac::signed_digest(&stored);
+    (!is_only_own && active_stamp != Some(digest)).then_some(digest)
 }
 
 /// Waits briefly for the status of the previous edit. The operator may be applying that edit's stamp, and the nodes

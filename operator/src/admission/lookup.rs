@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use confman_api::ids::ClusterId;
-use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster, PublishRequestSpec};
+use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster, PublishRequestSpec, REVIEW_OFF};
 use confman_translate::terms;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 
 use super::review::{AdmissionRequest, Denial, UserInfo};
 use crate::names::{cluster_id, cluster_version, is_valid_object_name};
+use crate::runtime::conditions;
 
 /// The cluster that a stamp is issued for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,17 +27,20 @@ pub struct TargetCluster {
     pub version: u16,
     /// Whether the status reports a version. A cluster that is still being created will most likely have the latest.
     pub has_version: bool,
+    /// Whether the status reports that the cluster has an owner.
+    pub is_review_off: bool,
 }
 
 impl TargetCluster {
     pub fn from_cluster(cluster: &ConfmanCluster) -> Result<Self, Denial> {
-        let id = ClusterId::parse(&cluster_id(cluster));
+        let (id, status) = (ClusterId::parse(&cluster_id(cluster)), cluster.status.as_ref());
         Ok(Self {
             id: id.map_err(|error| Denial::internal(format!("status.clusterId: {error}")))?,
             namespaced_name: (cluster.namespace().unwrap_or_default(), cluster.name_any()),
             group_patterns: Self::group_patterns(cluster),
             version: cluster_version(cluster),
-            has_version: cluster.status.as_ref().is_some_and(|it| it.cluster_version.is_some()),
+            has_version: status.is_some_and(|it| it.cluster_version.is_some()),
+            is_review_off: status.is_some_and(|it| conditions::is_true(&it.conditions, REVIEW_OFF)),
         })
     }
 
@@ -57,6 +61,7 @@ impl AdmissionRequest<'_> {
                 group_patterns: Vec::new(),
                 version: u16::MAX,
                 has_version: false,
+                is_review_off: false,
             }),
             found => found,
         }

@@ -267,6 +267,7 @@ mod tests {
                 group_patterns: patterns.iter().map(|pattern| (*pattern).to_owned()).collect(),
                 version: 1,
                 has_version: true,
+                is_review_off: false,
             };
             to_stamped_user(&user, &cluster).map(|user| user.groups)
         };

@@ -87,9 +87,15 @@ pub(super) fn resubmit_commands(namespace: &str, name: &str) -> String {
 pub(crate) fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, mut cause: Cause) -> Cause {
     if matches!(
         cause.reason,
-        Reason::InvalidStamp | Reason::StaleGovernanceStamp | Reason::UnknownStampKey | Reason::StampKeyExpired
+        Reason::InvalidStamp | Reason::UnknownStampKey | Reason::StampKeyExpired
     ) {
         cause.message = format!("{}. {}", cause.message, restamp_hint(object));
+    } else if cause.reason == Reason::StaleGovernanceStamp {
+        cause.message = format!(
+            "{}. Read the spec first: it may include an edit by someone else that was never accepted. {}",
+            cause.message,
+            restamp_hint(object)
+        );
     } else if cause.reason == Reason::LooseningNeedsApproval {
         let hint = restamp_hint(object);
         cause.message = format!(

@@ -22,6 +22,7 @@ mod offboarding;
 mod on_call;
 mod onboarding;
 mod onboarding_roles;
+mod other_authors;
 mod other_namespaces;
 mod permanent_values;
 mod plain_kubectl;

@@ -7,7 +7,8 @@
 use std::collections::BTreeMap;
 
 use confman_api::config_set::{
-    self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReportedStatus, StoredConfigSet, StoredEdit, WriteKind,
+    self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReplacedValues, ReportedStatus, StoredConfigSet,
+    StoredEdit, WriteKind,
 };
 use confman_api::digest::Digest;
 use confman_api::ids::Timestamp;
@@ -154,6 +155,7 @@ fn to_stored_set(set: &ConfigSet) -> StoredConfigSet<'_> {
             nonce: &edit.requested_by.nonce,
             author: &edit.requested_by.username,
             contributors: &edit.contributors,
+            replaced: &edit.replaced,
             deletes: &edit.deletes,
             terms: terms::parse(&edit.terms()).ok(),
         }),
@@ -185,6 +187,16 @@ pub fn classify_write(
     username: &str,
     now: Timestamp,
 ) -> Result<WriteEffect, FieldError> {
+    classify_and_track_write(stored, new, username, now).map(|(effect, _)| effect)
+}
+
+/// Like [`classify_write`], and also returns `spec.edit.replaced` for a new edit.
+pub fn classify_and_track_write(
+    stored: Option<&ConfigSet>,
+    new: &ConfigSet,
+    username: &str,
+    now: Timestamp,
+) -> Result<(WriteEffect, ReplacedValues), FieldError> {
     let spec = &new.spec;
     let new = NewConfigSet {
         values: desired_values(spec)?,
@@ -196,9 +208,12 @@ pub fn classify_write(
     };
     let stored = stored.map(to_stored_set);
     Ok(match rules::classify_write(stored.as_ref(), &new, username, now)? {
-        WriteKind::Unchanged => WriteEffect::Unchanged,
-        WriteKind::Empty => WriteEffect::Empty,
-        WriteKind::Edit(edit) => WriteEffect::Edit(Box::new(build_request_spec(spec, edit))),
+        WriteKind::Unchanged => (WriteEffect::Unchanged, ReplacedValues::new()),
+        WriteKind::Empty => (WriteEffect::Empty, ReplacedValues::new()),
+        WriteKind::Edit(edit) => {
+            let replaced = edit.replaced.clone();
+            (WriteEffect::Edit(Box::new(build_request_spec(spec, edit))), replaced)
+        }
     })
 }
 
@@ -253,6 +268,7 @@ pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
         deletes: edit.deletes.clone(),
         reason: edit.reason.clone(),
         contributors: edit.contributors.clone(),
+        replaced: ReplacedValues::new(),
         terms: terms::parse(&edit.terms()).ok()?,
     };
     let spec = build_request_spec(&set.spec, requested);
@@ -323,6 +339,68 @@ mod tests {
         let unpublished = contributors(json!({"publishedEdit": "n0"}));
         assert_eq!(unpublished, json!(["ada", "cleo", "dan"]));
         assert_eq!(contributors(json!({"publishedEdit": "n1"})), json!(["dan"]));
+    }
+
+    /// Writes each spec over a published `{"a": 1, "b": 1}` as admission would, and returns the last edit's contributors.
+    fn contributors_after(writes: &[(&str, Value)]) -> Vec<String> {
+        let published =
+            json!({"values": {"a": 1, "b": 1}, "edit": {"requestedBy": {"username": "zoe", "nonce": "n0"}}});
+        let status = json!({"publishedEdit": "n0", "publishedKeys": ["a", "b"]});
+        let mut stored = set(published, status.clone());
+        for (user, spec) in writes {
+            let new = set(spec.clone(), Value::Null);
+            let written = classify_and_track_write(Some(&stored), &new, user, now()).expect("it is valid");
+            let (WriteEffect::Edit(request), replaced) = written else {
+                unreachable!("{spec} is no edit");
+            };
+            let mut spec = spec.clone();
+            spec["edit"] = json!({"requestedBy": {"username": user, "nonce": "n1"},
+                "contributors": request.on_behalf_of, "replaced": replaced});
+            stored = set(spec, status.clone());
+        }
+        stored.spec.edit.expect("an edit").contributors
+    }
+
+    fn values(a: i64, b: i64) -> Value {
+        json!({"values": {"a": a, "b": b}})
+    }
+
+    #[test]
+    fn author_leaves_contributors_once_their_values_are_back() {
+        let (eve, carried) = (("eve", values(0, 1)), ("own", values(0, 2)));
+        assert_eq!(contributors_after(&[eve.clone(), carried.clone()]), ["eve"]);
+        let added = ("eve", json!({"values": {"a": 1, "b": 1, "c": 1}}));
+        for earlier in [
+            vec![eve.clone()],
+            vec![eve.clone(), carried],
+            vec![eve.clone(), ("eve", values(5, 1))],
+            vec![eve, ("dan", values(5, 1))],
+            vec![added],
+        ] {
+            let writes = [earlier, vec![("own", values(1, 2))]].concat();
+            assert!(contributors_after(&writes).is_empty(), "{writes:?}");
+        }
+    }
+
+    #[test]
+    fn author_stays_contributor_while_any_of_their_edits_may_remain() {
+        let urgent = |a: i64| json!({"values": {"a": a, "b": 1}, "urgent": true});
+        let pruning = |listed: Value| json!({"values": listed, "prune": true});
+        let named = json!({"values": {"a": 0, "b": 2}, "onBehalfOf": ["eve"]});
+        for writes in [
+            // A file that the next editor changes again may still have their lines.
+            vec![("eve", values(0, 1)), ("own", values(5, 1))],
+            vec![("eve", values(0, 1)), ("eve", values(0, 0)), ("own", values(1, 0))],
+            vec![("eve", urgent(0)), ("eve", urgent(5)), ("own", urgent(1))],
+            vec![("eve", values(0, 1)), ("own", named), ("own", values(1, 2))],
+            vec![
+                ("own", pruning(json!({"a": 2, "b": 1}))),
+                ("eve", pruning(json!({"a": 2}))),
+                ("own", pruning(json!({"a": 3}))),
+            ],
+        ] {
+            assert_eq!(contributors_after(&writes), ["eve"], "{writes:?}");
+        }
     }
 
     #[test]

@@ -1,13 +1,36 @@
-//! Converts a pending governance change, as the nodes report it, to `status.governance`.
+//! Converts a pending governance change, as the nodes report it, to `status.governance`, and says why a change
+//! waits although its requester needs no review.
 
+use confman_api::internal::Operation;
 use confman_api::loosening::Loosening;
 use confman_api::projection::PendingGovernance;
+use confman_api::publish_request::PublishRequestView;
 use confman_crds::{PendingGovernance as Shown, RefusedReview, Review};
 
 pub use crate::compat::pending::*;
 use crate::text::truncate;
 
 const MAX_LOOSENING_SUMMARY_BYTES: usize = 1024;
+const MAX_AUTHORS_BYTES: usize = 512;
+
+/// Names the authors because of whom `request` needs a review, and says how its requester goes on without one.
+pub fn describe_reviewed_authors(request: &PublishRequestView) -> Option<String> {
+    let authors = &request.review.as_ref()?.authors_needing_review;
+    if authors.is_empty() {
+        return None;
+    }
+    let names: Vec<_> = authors.iter().map(ToString::to_string).collect();
+    let way_out = if request.operation == Operation::Govern {
+        "take their edits out of the spec; you can then add them again in your own name"
+    } else {
+        "submit a new request without their drafts or onBehalfOf. In a ConfigSet, revert their edits; if that is not \
+         enough, apply the live values and wait for Ready before your own edit"
+    };
+    Some(format!(
+        "it needs a review because {} wrote part of it. To go without one, {way_out}",
+        truncate(&names.join(", "), MAX_AUTHORS_BYTES)
+    ))
+}
 
 /// Returns whether the status may list only some of the loosened settings.
 pub fn is_truncated(pending: &Shown) -> bool {

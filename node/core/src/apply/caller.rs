@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use crate::cluster_version::Feature;
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
 use crate::namespace::{Channel, effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
+use crate::publish_request::PublishRequest;
 use crate::stamp::StampedUser;
 use crate::state::StateView;
 
@@ -75,6 +77,22 @@ impl<V: StateView> Context<'_, V> {
             channel: Channel::Http,
             stamp_key_id: None,
         })
+    }
+
+    /// Returns whether an API key wrote any of `request`, and could not write it now. Such a key keeps its roles.
+    pub(crate) fn has_inactive_key(&self, request: &PublishRequest) -> ApplyResult<bool, V> {
+        if !self.has(Feature::UnreviewedAuthors) {
+            return Ok(false);
+        }
+        let contributors = request.contributors.iter();
+        for key in contributors.filter(|it| it.kind == PrincipalKind::ApiKey) {
+            match self.check_api_key(key, &request.namespace) {
+                Ok(()) => {}
+                Err(ApplyError::Rejected(_)) => return Ok(true),
+                Err(fault @ ApplyError::Storage(_)) => return Err(fault),
+            }
+        }
+        Ok(false)
     }
 
     /// Checks an API key again, since it may have expired or been revoked after authentication. Keys that are not in

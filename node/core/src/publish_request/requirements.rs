@@ -1,6 +1,6 @@
 //! The review rules that a request must meet besides its number of approvals.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,10 @@ pub struct Requirements {
     /// True if the rules were matched against every spelling of the keys.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub any_spelling: bool,
+    /// If the requester needed no review: the other authors, each with the groups that they are known to be in. They
+    /// must need none either.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub co_authors: BTreeMap<Principal, BTreeSet<Principal>>,
     /// Set if the request was submitted as an instant rollback: the approvals that the restored version had.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restored_approvals: Option<usize>,

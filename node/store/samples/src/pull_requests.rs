@@ -104,6 +104,7 @@ pub fn request() -> PublishRequest {
             any_spelling: false,
             new_root_admins: std::collections::BTreeSet::new(),
             successor: None,
+            co_authors: std::collections::BTreeMap::new(),
             restored_approvals: None,
         },
         pull_request_check: Some(Box::new(PullRequestCheck::Verified(evidence))),

@@ -154,6 +154,7 @@ fn decoded_request_bytes(request: &PublishRequest, encoded_bytes: usize) -> Opti
         return None;
     };
     let has_documents = !request.requirements.rules.is_empty()
+        || !request.requirements.co_authors.is_empty()
         || request.pull_request_check.is_some()
         || request.temporary.is_some()
         || request.undone.is_some();

@@ -1,4 +1,4 @@
-//! `dismiss`: stops one person's approval of a request from counting.
+//! `dismiss`: stops one person's approval of a request from counting, or returns their unreviewed request to review.
 
 use std::io::{self, IsTerminal as _};
 
@@ -33,11 +33,15 @@ pub(crate) async fn run(options: &Options, args: &Dismiss) -> Result<(), Failure
     let (name, approver) = (&args.name, &args.approver);
     let (nodes, id) = connect_to_request(options, name).await?;
     let current = Box::pin(nodes.client.get_publish_request(&id)).await.ok().flatten();
+    let what = match &current {
+        Some(request) if is_unreviewed_author(request, approver) => "exemption from review",
+        Some(_) | None => "approval",
+    };
     if let Some(warning) = current.and_then(|request| standby_warning(&request, approver)) {
         warnings::print_all(&[warning]);
         // A script is only warned, so that offboarding keeps working.
         let is_interactive = io::stdin().is_terminal() && io::stderr().is_terminal();
-        if is_interactive && !confirm("Dismiss the approval?", "")? {
+        if is_interactive && !confirm(&format!("Dismiss the {what}?"), "")? {
             return Err(FailureKind::Runtime.with_message("nothing was dismissed"));
         }
     }
@@ -49,17 +53,21 @@ pub(crate) async fn run(options: &Options, args: &Dismiss) -> Result<(), Failure
     let request = request.map_err(|error| nodes.to_failure(&format!("dismiss an approval of {name}"), &error))?;
     options.output.print(&request, || {
         let state = request.state;
-        sanitize(&format!(
-            "{name}: dismissed the approval of {approver}; it is {state}\n"
-        ))
+        sanitize(&format!("{name}: dismissed the {what} of {approver}; it is {state}\n"))
     })
+}
+
+fn is_unreviewed_author(request: &PublishRequestView, person: &Principal) -> bool {
+    request.required_approvals == 0 && request.contributors.contains(person)
 }
 
 /// Warns if `request` is a usable standby change that rests on the approval of `approver`.
 fn standby_warning(request: &PublishRequestView, approver: &Principal) -> Option<String> {
     let name = request.temporary.as_ref()?.standby?;
     let review = request.review.as_ref()?;
-    let has_approved = review.approvals_counted.contains(approver) || request.approvers.contains(approver);
+    let has_approved = review.approvals_counted.contains(approver)
+        || request.approvers.contains(approver)
+        || is_unreviewed_author(request, approver);
     // An approver rule can need this person even if the others are enough in number.
     let has_spare = review.approvals_counted.len() > usize::from(review.approvals_needed);
     let verb = if has_spare { "may return" } else { "returns" };

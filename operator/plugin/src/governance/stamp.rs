@@ -31,6 +31,19 @@ pub(crate) fn unaccepted_author(object: &ConfigNamespace) -> Option<KubernetesUs
     })
 }
 
+/// Returns whether the spec was refused because its stamp follows one that is not in force. While review is off, the
+/// stamp's user may then have written only part of the spec.
+pub(crate) fn builds_on_unaccepted_edit(object: &ConfigNamespace) -> bool {
+    let (Some(signed), Some(status)) = (parse_governance_stamp(object.annotations()), &object.status) else {
+        return false;
+    };
+    let active = status.signed_governance_stamp.as_ref();
+    let active = active.or(status.governance_stamp.as_ref());
+    let previous = signed.statement.previous.map(|digest| digest.to_string());
+    let is_of_this_cluster = status.cluster_id.as_deref() == Some(signed.statement.cluster_id.as_str());
+    is_refused(object) && is_of_this_cluster && previous.is_some() && previous.as_ref() != active
+}
+
 pub(crate) fn is_refused(object: &impl Governed) -> bool {
     let stalled = conditions::find_true(object.governance_state().conditions, "Stalled");
     // An applied spec stalls with `Forbidden` when it is the operator that lacks a role.

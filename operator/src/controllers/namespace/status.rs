@@ -6,7 +6,7 @@ use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance, Pr
 use confman_translate::adoption::moving;
 use confman_translate::inheritance::governance_approvals;
 use confman_translate::mac::{signed_digest, status_digests};
-use confman_translate::pending::to_status;
+use confman_translate::pending::{describe_reviewed_authors, to_status};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Resource as _, ResourceExt as _};
 
@@ -227,6 +227,7 @@ fn pending_cause(
         approve_hint(object)
     )];
     parts.extend(review.and_then(governance_approvals));
+    parts.extend(synced.request.as_deref().and_then(describe_reviewed_authors));
     parts.extend(publish_hold.map(|publish_hold| publish_hold.message.clone()));
     Reason::WaitingForReviews.with(parts.join("; "))
 }

@@ -4,6 +4,7 @@ use confman_api::approval_status::{PullRequestState, PullRequestView};
 use confman_api::internal::{PublishRequestView, RequestState};
 use confman_api::publish_request::Requirements;
 use confman_crds::{PULL_REQUEST_VERIFIED, PullRequestStatus};
+use confman_translate::pending::describe_reviewed_authors;
 use confman_translate::pull_requests::{describe, to_status};
 use confman_translate::text::truncate;
 
@@ -68,6 +69,7 @@ pub(super) fn describe_missing(request: &PublishRequestView) -> Vec<String> {
     let mut parts = vec![format!("{counted} of {required} approvals")];
     parts.extend(describe_unmet(request));
     parts.push("status.eligibleApprovers says who can give them".to_owned());
+    parts.extend(describe_reviewed_authors(request));
     if let Some((view, condition)) = request.pull_requests.as_ref().zip(pull_request_condition(request)) {
         let prefix = match view.state {
             PullRequestState::NotCovered => "needs ordinary review: ",

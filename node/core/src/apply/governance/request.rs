@@ -149,6 +149,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
     }
+    request.record_co_authors(None, lineage, context.cluster()?);
     let is_optional = !turns_review_on || options.is_immediate;
     if is_optional && request.may_skip_review(lineage, effect.as_ref(), context.cluster()?) {
         request.skip_review();
@@ -229,6 +230,27 @@ fn load_last_request<V: StateView>(
     last: Option<&RequestId>,
 ) -> ApplyResult<Option<PublishRequest>, V> {
     last.map(|id| context.load_request(id)).transpose()
+}
+
+/// Returns whether a stamp names the one that it replaces, if someone else made that and it is not in force. The new spec
+/// carries their edit along, which nobody would see while review is off.
+pub(crate) fn stamps_name_carried_edits(cluster: &ClusterRecord) -> bool {
+    cluster.has(Feature::UnreviewedAuthors) && cluster.identity.owner.is_some()
+}
+
+/// Returns whether `statement` builds on the edit that opened the unpublished `last` request. The nodes then know who
+/// wrote each loosening that it carries along.
+pub(crate) fn builds_on_request<V: StateView>(
+    context: &Context<'_, V>,
+    last: Option<&RequestId>,
+    statement: &GovernanceStatement,
+) -> ApplyResult<bool, V> {
+    let last = last.filter(|_| statement.previous.is_some());
+    let request = load_last_request(context, last)?.filter(|it| it.state != RequestState::Published);
+    Ok(match request.map(|request| request.subject) {
+        Some(Subject::Governance(change)) => change.governance_stamp() == statement.previous,
+        Some(Subject::Key(_)) | None => false,
+    })
 }
 
 /// Returns `GovernancePending` if `stamp` opened the `last` governance request and that request is still open.

@@ -41,9 +41,7 @@ pub(crate) fn tally_approvals<V: StateView>(
         request.raise_requirements(effect, context.cluster()?);
     }
     check_rule_count(request)?;
-    let identity = &context.cluster()?.identity;
-    request.required_approvals = required_in_confman(request, lineage, identity);
-    let approvals = count_approvals(request, lineage, identity);
+    let approvals = recount_approvals(context, request, lineage)?;
     let waits_for_publisher = match request.subject {
         Subject::Key(_) => {
             request.waits_for_publisher || effective_workflow(iter_lineage(lineage)).waits_for_publisher()
@@ -54,6 +52,20 @@ pub(crate) fn tally_approvals<V: StateView>(
         approvals,
         waits_for_publisher,
     })
+}
+
+/// Raises the required approvals of `request` to what its authors and the policy need now, and counts those it has.
+pub(super) fn recount_approvals<V: StateView>(
+    context: &Context<'_, V>,
+    request: &mut PublishRequest,
+    lineage: &Lineage,
+) -> ApplyResult<Approvals, V> {
+    let identity = &context.cluster()?.identity;
+    if request.is_unreviewed() && context.has_inactive_key(request)? {
+        request.require_review(identity);
+    }
+    request.required_approvals = required_in_confman(request, lineage, identity);
+    Ok(count_approvals(request, lineage, identity))
 }
 
 /// Returns the approvers who currently count, or rejects the request if they are too few.

@@ -134,8 +134,11 @@ pub(crate) fn open_request<V: StateView>(
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
-    let may_skip_review = restored.is_some() || request.may_skip_review(lineage, effect.as_ref(), context.cluster()?);
-    if may_skip_review && !displaces_activation(context, &request, lineage)? {
+    let cluster = context.cluster()?;
+    request.record_co_authors(earlier.as_ref(), lineage, cluster);
+    let restored = restored.filter(|_| request.co_authors(&cluster.identity).next().is_none());
+    let may_skip_review = restored.is_some() || request.may_skip_review(lineage, effect.as_ref(), cluster);
+    if may_skip_review && !context.has_inactive_key(&request)? && !displaces_activation(context, &request, lineage)? {
         if let Some(version) = restored {
             request.requirements.restored_approvals = Some(version.approvers.len());
             // The requester is a publisher, and has asked for it now.
@@ -147,7 +150,7 @@ pub(crate) fn open_request<V: StateView>(
 }
 
 /// Returns the version to restore if `submission` asks for no more than the rollback route would do at once: one key,
-/// without publishing options, and in the caller's own name. Only a pending request has an `effect`.
+/// without publishing options. The request must also have no co-authors. Only a pending request has an `effect`.
 fn find_instant_rollback<V: StateView>(
     context: &Context<'_, V>,
     submission: &Submission<'_>,
@@ -165,7 +168,6 @@ fn find_instant_rollback<V: StateView>(
         && spec.operation == Operation::Rollback
         && spec.more.is_empty()
         && spec.terms.is_empty()
-        && spec.on_behalf_of.is_empty()
         && is_authorized(iter_lineage(lineage), &caller.actor, Action::Rollback);
     let Some(number) = spec.to_version.filter(|_| is_eligible) else {
         return Ok(None);

@@ -7,12 +7,11 @@ use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestState};
-use crate::reviewers::{count_approvals, required_in_confman};
 use crate::state::StateView;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::decide::stale_reason;
+use super::decide::{recount_approvals, stale_reason};
 
 /// Counts the approvals of the approved `request` again, and returns whether it now awaits review. An outdated request is
 /// left alone, since no approval could publish it. The caller stores the request.
@@ -30,8 +29,7 @@ pub(crate) fn reopen_if_unapproved<V: StateView>(
     if let Some(effect) = &effect {
         request.raise_requirements(effect, cluster);
     }
-    request.required_approvals = required_in_confman(request, lineage, &cluster.identity);
-    let missing = count_approvals(request, lineage, &cluster.identity).missing();
+    let missing = recount_approvals(context, request, lineage)?.missing();
     if missing == 0 || stale_reason(context, request, effect.as_ref())?.is_some() {
         return Ok(false);
     }

@@ -8,7 +8,7 @@ use confman_core::cluster_version::Feature;
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
-use confman_core::ids::{NamespacePath, Period, StandbyName, Timestamp};
+use confman_core::ids::{NamespacePath, Period, RequestId, StandbyName, Timestamp};
 use confman_core::namespace::OmittedFields;
 use confman_core::namespace::{
     Channels, Claim, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SOAK_LABEL,
@@ -21,7 +21,7 @@ use confman_core::proposal::{
     RecoverCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep,
     SubmitRequest, UndoRollout,
 };
-use confman_core::publish_request::{Decision, Operation, Terms};
+use confman_core::publish_request::{Decision, Operation, Subject, Terms};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
@@ -379,6 +379,7 @@ impl<'a> Step<'a> {
             governance_digest: governance.digest(),
             previous: match self.option("after") {
                 Some("nothing") => None,
+                Some("pending") => stamp_of_request(world, cluster.governance_request.as_ref()),
                 Some(_) | None => cluster.governance_stamp,
             },
             user: user(self.who),
@@ -438,6 +439,10 @@ impl<'a> Step<'a> {
         statement.kubernetes_namespace.clone_from(&claim.kubernetes_namespace);
         match self.option("after") {
             Some("nothing") => statement.previous = None,
+            Some("pending") => {
+                let namespace = world.namespace(self.target).expect("a namespace");
+                statement.previous = stamp_of_request(world, namespace.governance_request.as_ref());
+            }
             Some(other) => statement.previous = Some(Digest::of(other.as_bytes())),
             None => {}
         }
@@ -544,5 +549,13 @@ impl<'a> Step<'a> {
             verdict: self.verdict(world, &namespace, &key),
             ..put
         })
+    }
+}
+
+/// The digest of the stamp that opened the governance request `id`.
+fn stamp_of_request(world: &World, id: Option<&RequestId>) -> Option<Digest> {
+    match world.request(id?.as_str())?.subject {
+        Subject::Governance(change) => change.governance_stamp(),
+        Subject::Key(_) => None,
     }
 }

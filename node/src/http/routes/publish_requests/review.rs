@@ -15,7 +15,9 @@ use confman_core::hold::Hold;
 use confman_core::identity::Identity;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
-use confman_core::reviewers::{UnmetRule, can_rule_be_met, count_approvals, eligible_subjects, is_key_of_contributor};
+use confman_core::reviewers::{
+    UnmetRule, authors_needing_review, can_rule_be_met, count_approvals, eligible_subjects, is_key_of_contributor,
+};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
@@ -44,10 +46,13 @@ pub(super) fn review_view(
     let default_identity = Identity::default();
     let identity = cluster.as_ref().map_or(&default_identity, |cluster| &cluster.identity);
     let counted = count_approvals(request, &lineage, identity);
-    let eligible_approvers = if request.state.is_final() {
-        BTreeSet::new()
+    let (eligible_approvers, reviewed_authors) = if request.state.is_final() {
+        (BTreeSet::new(), BTreeSet::new())
     } else {
-        eligible_subjects(request, &lineage, identity)
+        (
+            eligible_subjects(request, &lineage, identity),
+            authors_needing_review(request, &lineage, identity),
+        )
     };
     let (mut last_version, mut outdated_keys) = (None, Vec::new());
     let mut outdated = outdated_reason(view, request, effect)?;
@@ -116,6 +121,7 @@ pub(super) fn review_view(
         approvals_needed: counted.required,
         approvals_counted: counted.approvers,
         eligible_approvers,
+        authors_needing_review: reviewed_authors,
         outdated_keys,
         outdated,
         conflicts: Vec::new(),

@@ -5,6 +5,7 @@ use confman_api::internal::RequestState;
 use confman_api::namespace::Workflow;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::PublishRequest;
+use confman_translate::pending::describe_reviewed_authors;
 
 use crate::backend::{http_api, kubernetes};
 use crate::client::connection::Connection;
@@ -26,6 +27,9 @@ pub(super) async fn for_object(connection: &Connection, object: &PublishRequest)
 /// Returns `None` if the request is meant to wait, or waits for something else.
 pub(super) async fn for_response(nodes: &NodeConnection, request: &PublishRequestView) -> Option<String> {
     let is_pending = request.state == RequestState::PendingReview && outdated_reason(request).is_none();
+    if is_pending && let Some(advice) = describe_reviewed_authors(request) {
+        return Some(format!("Note that {advice}."));
+    }
     if !is_pending || request.key_changes().is_empty() {
         return None;
     }

@@ -51,7 +51,12 @@ fn next_step(team: &Team, state: &State, user: &KubernetesUser) -> Step {
     let is_root_admin = user.is_among(&state.cluster.spec.all_root_admins());
     let is_unreviewed = is_root_admin && is_review_off(&state.cluster);
     match object.and_then(|object| governance_step(team, object, user)) {
-        Some(Step::Approve(approval)) if approval.is_own && is_unreviewed => return Step::WaitForOperator,
+        Some(Step::Approve(approval)) if approval.is_own && is_unreviewed => {
+            let reason = object.and_then(|object| object.governance_state().review_reason());
+            return reason.map_or(Step::WaitForOperator, |why| {
+                Step::Stalled(format!("{}: {why}", approval.target))
+            });
+        }
         Some(Step::Held(why)) if is_unreviewed => return Step::Stalled(why),
         Some(step) => return step,
         None if let Some(refusal) = &team.cleanup_refusal => return Step::HandBack(refusal.clone()),

@@ -18,6 +18,7 @@ use crate::governance::stamp;
 use crate::objects::conditions;
 use crate::objects::delegation::{self, delegated_paths, is_within};
 use crate::objects::json_patch::{JsonPatch, remove_annotation, set_annotation};
+use crate::objects::ownership::is_review_off;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
 /// Checks the arguments against the cluster, and returns notes for the user.
@@ -186,7 +187,9 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
                 .as_ref()
                 .is_some_and(|it| author.is_among(&it.spec.all_root_admins()))
     };
-    let author = stamp::unaccepted_author(object);
+    let has_other_authors =
+        state.cluster.as_ref().is_some_and(is_review_off) && stamp::builds_on_unaccepted_edit(object);
+    let author = stamp::unaccepted_author(object).filter(|_| !has_other_authors);
     let has_trusted_author = author.as_ref().is_some_and(is_trusted);
     if !stamp::is_refused(object) && (author.is_none() || has_trusted_author) {
         return Ok(None);

@@ -226,13 +226,20 @@ fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGover
     if let Some(reason) = object.governance_state().hold_reason() {
         return Step::Held(format!("{target}: {reason}"));
     }
+    let is_own = input.user.is_among(std::slice::from_ref(&pending.requested_by));
+    if input.is_unreviewed
+        && is_own
+        && let Some(reason) = object.governance_state().review_reason()
+    {
+        return Step::Stalled(format!("{target}: {reason}"));
+    }
     Step::Approve(Approval {
         namespace: object.namespace().unwrap_or_default(),
         description: format!("{target}, by {approvers}: {}", pending.loosens),
         target,
         digest: pending.digest.clone(),
         is_for_values: false,
-        is_own: input.user.is_among(std::slice::from_ref(&pending.requested_by)),
+        is_own,
     })
 }
 

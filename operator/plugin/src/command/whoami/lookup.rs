@@ -12,7 +12,7 @@ use confman_api::principal::{Actor, Principal};
 use confman_api::publish_request::PublishRequestItem;
 use serde::Serialize;
 
-use crate::backend::{Backend, Target};
+use crate::backend::{Backend, Target, http_api};
 use crate::change::terms::now;
 use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
@@ -33,6 +33,8 @@ struct Holdings {
     api_keys: Vec<ApiKeyView>,
     /// The open requests and standby changes that the person approved.
     approvals: Vec<PublishRequestItem>,
+    /// The open requests and standby changes that the person wrote, and that need no approval.
+    unreviewed_requests: Vec<PublishRequestItem>,
 }
 
 /// A role, in the namespace that grants it.
@@ -67,8 +69,17 @@ pub(super) async fn run(options: &Options, name: &str) -> Result<(), Failure> {
     let mut api_keys = Box::pin(list_working_keys(&nodes)).await?;
     api_keys.retain(|key| is_person(&key.created_by));
     let mut approvals = Box::pin(inbox::list_open(&nodes, RequestFilter::default())).await?;
+    let mut unreviewed_requests = Vec::new();
+    for item in approvals.iter().filter(|it| it.required_approvals == 0) {
+        // Only the request itself lists its co-authors.
+        let request = Box::pin(http_api::get_request(&nodes, item.id.as_str())).await?;
+        if request.contributors.iter().any(is_person) {
+            unreviewed_requests.push(item.clone());
+        }
+    }
     approvals.retain(|request| request.approvers.iter().any(is_person));
-    let ids = approvals.iter().map(|request| request.id.clone()).collect();
+    let listed = approvals.iter().chain(&unreviewed_requests);
+    let ids = listed.map(|request| request.id.clone()).collect();
     let objects = Box::pin(named::find_objects(&nodes, ids)).await;
 
     let holdings = Holdings {
@@ -76,6 +87,7 @@ pub(super) async fn run(options: &Options, name: &str) -> Result<(), Failure> {
         roles,
         api_keys,
         approvals,
+        unreviewed_requests,
     };
     options.output.print(&holdings, || render(&holdings, &objects))?;
     warn_about_namesakes(&holdings.principal, &others);
@@ -155,8 +167,35 @@ fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
         );
         keys.add_row([key.name.as_str().into(), command.into()]);
     }
-    let mut approvals = Table::new(&["APPROVED REQUEST", "NAMESPACE", "TO DISMISS"]);
-    for request in &holdings.approvals {
+    let approvals = dismissal_table("APPROVED REQUEST", &holdings.approvals, &person, objects);
+    let unreviewed = dismissal_table("UNREVIEWED REQUEST", &holdings.unreviewed_requests, &person, objects);
+    let mut parts = vec![format_fields([("Subject", person)])];
+    for (table, is_empty, what) in [
+        (roles, holdings.roles.is_empty(), "roles granted by name"),
+        (keys, holdings.api_keys.is_empty(), "issued API keys"),
+        (
+            approvals,
+            holdings.approvals.is_empty(),
+            "approvals of open requests or standby changes",
+        ),
+        (
+            unreviewed,
+            holdings.unreviewed_requests.is_empty(),
+            "unreviewed requests that are scheduled or on standby",
+        ),
+    ] {
+        parts.push(if is_empty {
+            format!("No {what}.\n")
+        } else {
+            table.to_string()
+        });
+    }
+    parts.join("\n")
+}
+
+fn dismissal_table(heading: &str, requests: &[PublishRequestItem], person: &str, objects: &RequestObjects) -> Table {
+    let mut table = Table::new(&[heading, "NAMESPACE", "TO DISMISS"]);
+    for request in requests {
         // The name alone could mean another request in the admin's own Kubernetes namespace.
         let target = match objects.get(&request.id) {
             Some(object) => format!(
@@ -167,28 +206,12 @@ fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
             None => request.id.to_string(),
         };
         // `KUBECTL_CONFMAN` would repeat `--as`.
-        let command = format!("kubectl confman dismiss {target} {}", shell_quote(&person));
-        approvals.add_row([
+        let command = format!("kubectl confman dismiss {target} {}", shell_quote(person));
+        table.add_row([
             request_name(&request.id, request.name.as_deref()).into(),
             request.namespace.as_str().into(),
             command.into(),
         ]);
     }
-    let mut parts = vec![format_fields([("Subject", person)])];
-    for (table, is_empty, what) in [
-        (roles, holdings.roles.is_empty(), "roles granted by name"),
-        (keys, holdings.api_keys.is_empty(), "issued API keys"),
-        (
-            approvals,
-            holdings.approvals.is_empty(),
-            "approvals of open requests or standby changes",
-        ),
-    ] {
-        parts.push(if is_empty {
-            format!("No {what}.\n")
-        } else {
-            table.to_string()
-        });
-    }
-    parts.join("\n")
+    table
 }

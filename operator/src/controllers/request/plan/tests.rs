@@ -111,6 +111,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         approvals_needed: 2,
         approvals_counted: request.approvers.clone(),
         eligible_approvers: [Principal::user("bob"), Principal::group("leads")].into(),
+        authors_needing_review: std::collections::BTreeSet::new(),
         outdated_keys: Vec::new(),
         impact: None,
         refusals: None,

@@ -47,7 +47,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     let caller = context.stamped_caller(&statement.user, &command.stamp.key_id)?;
     authorize(&caller.actor, Action::Govern, &lineage, &root)?;
-    if statement.previous != cluster.governance_stamp {
+    let carries_known_edit =
+        request::stamps_name_carried_edits(cluster) && request::builds_on_request(context, last_request, statement)?;
+    if statement.previous != cluster.governance_stamp && !carries_known_edit {
         Err(Rejection::StaleGovernanceStamp)?;
     }
     let before = ClusterGovernance::in_force(cluster, current);

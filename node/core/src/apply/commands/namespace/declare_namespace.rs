@@ -9,7 +9,7 @@ use crate::apply::context::{
 use crate::apply::governance::change::{self, DesiredNamespace};
 use crate::apply::governance::creation::create_namespace;
 use crate::apply::governance::delegation::check_may_declare;
-use crate::apply::governance::request::pending_outcome;
+use crate::apply::governance::request::{builds_on_request, pending_outcome, stamps_name_carried_edits};
 use crate::apply::governance::rules::{self, check_new_safeguards, check_settings};
 use crate::apply::governance::update::update_namespace;
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -47,8 +47,10 @@ pub(crate) fn apply_as<V: StateView>(
         caller,
         is_partial: false,
     };
+    let carries_edit = stamps_name_carried_edits(context.cluster()?) && command.governance.statement.previous.is_some();
     match lineage.first() {
         Some(nearest) if nearest.path == command.path => update_existing(context, command, &desired, &lineage),
+        Some(_) | None if carries_edit => Err(Rejection::StaleGovernanceStamp)?,
         Some(_) | None => create_namespace(context, &desired, &lineage),
     }
 }
@@ -119,7 +121,9 @@ fn update_existing<V: StateView>(
         return Ok(StateUpdate::unchanged(pending));
     }
     if current.governance_stamp != Some(stamp) {
-        check_stamp_is_fresh(current, command)?;
+        if !carries_no_unknown_edit(context, current, command)? {
+            check_stamp_is_fresh(current, command)?;
+        }
         return update_namespace(context, desired, lineage);
     }
     if current.claim.as_ref() == Some(&command.claim) && current.settings == command.settings {
@@ -174,6 +178,21 @@ fn check_path_not_claimed_by_other(current: &ConfigNamespace, command: &DeclareN
         }
         Some(_) | None => Ok(()),
     }
+}
+
+/// Returns whether a stamp may follow one that is not in force: the nodes know what that one asked for, or the spec is
+/// back to the settings in force. Otherwise an admin must take the whole spec over, by renewing the stamp.
+fn carries_no_unknown_edit<V: StateView>(
+    context: &Context<'_, V>,
+    current: &ConfigNamespace,
+    command: &DeclareNamespace,
+) -> ApplyResult<bool, V> {
+    let statement = &command.governance.statement;
+    if !stamps_name_carried_edits(context.cluster()?) || !change::is_newer_than_settings(statement.time, current) {
+        return Ok(false);
+    }
+    let is_reverted = current.claim.as_ref() == Some(&command.claim) && current.settings == command.settings;
+    Ok(is_reverted || builds_on_request(context, current.governance_request.as_ref(), statement)?)
 }
 
 /// Rejects a stale stamp, so that an older and perhaps laxer spec cannot be replayed.

@@ -1,5 +1,7 @@
 //! Stops one person's approval from counting, such as after they left the group that gave them their role. Nodes cannot
 //! notice that themselves. Whoever may review the request may do this, since they could also reject it.
+//!
+//! Dismissing an author of an unreviewed request returns it to review, since their role stood in for the approvals.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, check_length, granting_groups, invalid_field};
@@ -7,10 +9,11 @@ use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::workflow::reopening::reopen_if_unapproved;
 use crate::audit::AuditAction;
 use crate::audit::wording::DISMISSAL;
+use crate::cluster_version::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::DismissApproval;
 use crate::publish_request::{RequestState, StepKind};
-use crate::reviewers::{can_review, resolve_step_authors, review_action};
+use crate::reviewers::{can_review, resolve_step_authors, resolved_contributors, review_action};
 use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
 
@@ -35,7 +38,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DismissApp
     if request.state.is_final() {
         Err(Rejection::RequestNotPending { state: request.state })?;
     }
-    let (mut has_approved, mut is_changed) = (false, false);
+    let is_exempt_author = context.has(Feature::UnreviewedAuthors)
+        && request.is_unreviewed()
+        && resolved_contributors(&request, identity).contains(&person);
+    if is_exempt_author {
+        request.require_review(identity);
+    }
+    let (mut has_approved, mut is_changed) = (is_exempt_author, is_exempt_author);
     for step in &mut request.steps {
         if step.kind == StepKind::Approved && resolve_step_authors(identity, step).contains(&person) {
             (has_approved, is_changed) = (true, is_changed || step.dismissed_at.is_none());
