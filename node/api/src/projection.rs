@@ -255,6 +255,9 @@ pub struct NamespaceStatus {
     /// With `deletionPolicy: Delete`, the content that would keep the namespace from being deleted with its object.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletion_obstacles: Vec<String>,
+    /// The descendants that block the namespace's deploys, or will once review is on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deploy_warnings: Vec<Warning>,
     /// The store that has answered. Nodes before 0.7.0 omit it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreHistory>,

@@ -114,6 +114,8 @@ pub enum Feature {
     UnreviewedAuthors,
     /// An ancestor that requires approval has a say in which `ConfigMap`s accept deploys.
     DeployFloors,
+    /// A new namespace that inherits accepted deploys can start with `protectInherited: false`, so that it never blocks them.
+    UnprotectedChildren,
     /// A deploy without a canary is accepted at once only for the users of its `ConfigMap`.
     StagedDeploys,
 }
@@ -165,6 +167,7 @@ impl Feature {
             | Self::ProvenAdmins
             | Self::UnreviewedAuthors
             | Self::DeployFloors
+            | Self::UnprotectedChildren
             | Self::StagedDeploys => 8,
         }
     }

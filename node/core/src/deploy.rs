@@ -2,10 +2,13 @@
 //! keys. [`DeployScopes`] is the setting that allows them, and `record` what the nodes remember of each.
 
 mod record;
+mod warnings;
 
 use std::sync::Arc;
 
 pub use self::record::{DeployProgress, DeployRecord, written_together};
+pub(crate) use self::warnings::BlockingChild;
+pub use self::warnings::{Audience, blocked_deploys, unapproved_deploys};
 use crate::cluster_version::Feature;
 pub use crate::deploy_scope::{DEPLOYS_LABEL, DeployScope, DeployScopes};
 use crate::digest::Digest;

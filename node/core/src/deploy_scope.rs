@@ -39,7 +39,7 @@ impl DeployScope {
         })
     }
 
-    fn includes(&self, other: &Self) -> bool {
+    pub(crate) fn includes(&self, other: &Self) -> bool {
         let has_files = self.files.is_empty() || (!other.files.is_empty() && other.files.is_subset(&self.files));
         self.folder == other.folder && has_files
     }

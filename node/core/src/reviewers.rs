@@ -18,6 +18,7 @@ use crate::publish_request::{
 use crate::review_rules::ApproverRule;
 
 mod counting;
+pub(crate) mod deploy_floor;
 pub(crate) mod machines;
 pub(crate) mod new_admins;
 mod own_approval;
@@ -25,6 +26,7 @@ pub(crate) mod unreviewed;
 mod writers;
 
 use counting::{Approval, Candidates};
+pub use deploy_floor::floor_to_approve;
 pub use machines::{is_key_of_contributor, rules_for_machine};
 pub use new_admins::describe_awaited_admins;
 pub use own_approval::{OwnApproval, assess_approval, is_waiting_for};
@@ -167,6 +169,9 @@ pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>
     approvals
         .unmet_rules
         .extend(machines::awaited_rules(request, lineage, identity));
+    approvals
+        .unmet_rules
+        .extend(deploy_floor::awaited_rule(request, lineage, identity));
     approvals
 }
 
@@ -556,7 +561,7 @@ pub(crate) fn has_approved(
 }
 
 /// Returns whether `actor` has the role to review `request`. The parent's admins may also review a governance change,
-/// and the new root admins the one that turns review on.
+/// those of an ancestor whose approval it needs, and the new root admins if it turns review on.
 pub(crate) fn can_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], actor: &Actor) -> bool {
     let own = is_authorized(iter_lineage(lineage), actor, review_action(request));
     match &request.subject {
@@ -565,6 +570,7 @@ pub(crate) fn can_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespac
             own || actor.is_among(&request.requirements.new_root_admins)
                 || parent_lineage(lineage)
                     .is_some_and(|above| is_authorized(iter_lineage(above), actor, Action::Govern))
+                || floor_to_approve(request, lineage).is_some_and(|floor| deploy_floor::is_admin_of(floor, actor))
         }
     }
 }

@@ -85,6 +85,12 @@ impl Warning {
     pub const OLD_SCHEMA_BINDING: &str = "OldSchemaBinding";
     /// A namespace has keys in the Consul folder of a namespace below it, or a change hands that folder over.
     pub const SHARED_FOLDER: &str = "SharedFolder";
+    /// A protected descendant that requires approval inherits the keys that accept deploys, so those are denied.
+    pub const DEPLOYS_BLOCKED: &str = "DeploysBlocked";
+    /// Like [`Self::DEPLOYS_BLOCKED`], from the moment that review is turned on.
+    pub const DEPLOYS_BLOCKED_BY_REVIEW: &str = "DeploysBlockedByReview";
+    /// A `ConfigMap` accepts deploys without the approval of an ancestor's admin that turning that on would need today.
+    pub const UNAPPROVED_DEPLOYS: &str = "UnapprovedDeploys";
     /// A placeholder for the warnings that were left out.
     pub const TOO_MANY: &str = "TooManyWarnings";
 

@@ -8,7 +8,7 @@ use confman_core::access::{Action, Role, allows};
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::PublishRequest;
-use confman_core::reviewers::{is_asked_from_below, rules_for_machine};
+use confman_core::reviewers::{floor_to_approve, is_asked_from_below, rules_for_machine};
 pub(crate) use confman_core::snapshot::iter_ancestry;
 pub use confman_core::snapshot::{inheritance_layers, lineage};
 use confman_core::state::StateView as _;
@@ -34,7 +34,7 @@ pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action:
 }
 
 /// Returns `true` if the caller may read `request`: with a role in its namespace, or because it asks for their approval,
-/// as a new root admin or by a descendant's rule.
+/// as a new root admin, by a descendant's rule or by an ancestor's floor.
 pub(crate) fn may_read_request(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
@@ -57,6 +57,10 @@ pub(crate) fn may_read_request(
         return false;
     };
     let lineage = lineage(namespaces, &request.namespace);
+    let floor = floor_to_approve(request, &lineage).and_then(<[_]>::first);
+    if floor.is_some_and(|ancestor| is_allowed(namespaces, caller, Action::Govern, &ancestor.path)) {
+        return true;
+    }
     let rules = rules_for_machine(&current, &lineage, &cluster.identity, &caller.login);
     rules
         .iter()

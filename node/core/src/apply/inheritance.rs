@@ -2,7 +2,9 @@
 //! which paths a rejection may reveal. These rules apply from cluster version 3 on.
 
 use crate::access::Action;
+use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
+use crate::deploy::{Audience, BlockingChild};
 use crate::effect::{self, Edit, Effect, KeyEffect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants};
 use crate::namespace::{Channel, approver_rules, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
@@ -119,6 +121,28 @@ pub(crate) fn check_undo_needs_no_approval<V: StateView>(
     check_needs_no_approval(context, effect, caller, |rule| !rule.machines)
 }
 
+/// Rejects a deploy whose `effect` needs approval. Whoever deploys may have no role, and needs to know what to ask for.
+pub(crate) fn check_deploy_needs_no_approval<V: StateView>(
+    context: &Context<'_, V>,
+    effect: Option<&Effect>,
+) -> ApplyResult<(), V> {
+    let Some(effect) = effect else {
+        return Ok(());
+    };
+    let (cluster, namespace) = (context.cluster()?, effect.own_view().path());
+    let cause = if let Some(cause) = find_own_cause(effect, cluster, &Caller::operator(), |_| true) {
+        cause
+    } else if let Some(view) = find_reviewing_descendant(effect, cluster, |_| true) {
+        let child = BlockingChild::describe(context.view, namespace, view.lineage(), Audience::KubernetesNamespace);
+        let BlockingChild { name, way_out } = child.map_err(ApplyError::Storage)?;
+        format!("{name} inherits it and has workflow.protectInherited (to let deploys pass, {way_out})")
+    } else {
+        return Ok(());
+    };
+    let namespace = namespace.clone();
+    Err(Rejection::ApprovalRequired { namespace, cause })?
+}
+
 fn check_needs_no_approval<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
@@ -129,34 +153,44 @@ fn check_needs_no_approval<V: StateView>(
         return Ok(());
     };
     let cluster = context.cluster()?;
-    let own_rule = effect
-        .own_rules(effect.own_view().keys().map(KeyEffect::key), cluster)
-        .find(|matched| applies(matched.rule));
-    let cause = own_rule.map(|own| format!("workflow.approvers requires {}", own.rule));
-    let cause = cause
-        .or_else(|| final_override_reason(effect, Some(caller)))
-        .or_else(|| {
-            let view = effect
-                .protected_views(cluster)
-                .find(|view| view.required_approvals() > 0);
-            let view = view.or_else(|| {
-                Some(
-                    effect
-                        .protected_rules(cluster)
-                        .find(|matched| applies(matched.rule))?
-                        .view,
-                )
-            })?;
-            let name = path_or_placeholder(view, Some(caller));
-            Some(format!(
-                "{name} inherits it and has workflow.protectInherited (its admins can set that to false)"
-            ))
-        });
+    let cause = find_own_cause(effect, cluster, caller, applies).or_else(|| {
+        let name = path_or_placeholder(find_reviewing_descendant(effect, cluster, applies)?, Some(caller));
+        Some(format!(
+            "{name} inherits it and has workflow.protectInherited (its admins can set that to false)"
+        ))
+    });
     cause.map_or(Ok(()), |cause| {
         Err(Rejection::ApprovalRequired {
             namespace: effect.own_view().path().clone(),
             cause,
         })
+    })
+}
+
+/// Explains why `effect` needs approval whether or not a descendant is protected.
+fn find_own_cause(
+    effect: &Effect,
+    cluster: &ClusterRecord,
+    caller: &Caller,
+    applies: fn(&ApproverRule) -> bool,
+) -> Option<String> {
+    let own_rule = effect
+        .own_rules(effect.own_view().keys().map(KeyEffect::key), cluster)
+        .find(|matched| applies(matched.rule));
+    let cause = own_rule.map(|own| format!("workflow.approvers requires {}", own.rule));
+    cause.or_else(|| final_override_reason(effect, Some(caller)))
+}
+
+/// The first protected descendant whose workflow or approver rule asks for a review of `effect`.
+fn find_reviewing_descendant<'e>(
+    effect: &'e Effect,
+    cluster: &'e ClusterRecord,
+    applies: fn(&ApproverRule) -> bool,
+) -> Option<&'e ViewEffect> {
+    let mut views = effect.protected_views(cluster);
+    views.find(|view| view.required_approvals() > 0).or_else(|| {
+        let matched = effect.protected_rules(cluster).find(|matched| applies(matched.rule));
+        matched.map(|matched| matched.view)
     })
 }
 

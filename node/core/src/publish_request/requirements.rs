@@ -34,6 +34,9 @@ pub struct Requirements {
     /// If the request is a recovery of root admins that replaces the owner: the next owner.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub successor: Option<Principal>,
+    /// True if a governance change lets deploys change more keys. Set at submission, from cluster version 8 on.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_more_deploys: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

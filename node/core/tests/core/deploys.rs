@@ -1,6 +1,8 @@
 //! Tests who can turn accepted deploys on, and which rules a deploy still meets.
 
-use confman_core::deploy::DEPLOYS_LABEL;
+use std::convert::Infallible;
+
+use confman_core::deploy::{Audience, DEPLOYS_LABEL, blocked_deploys, unapproved_deploys};
 use confman_core::digest::Digest;
 use confman_core::entry::EntryMeta;
 use confman_core::namespace::{Governance, NamespaceSettings, governance_digest};
@@ -11,13 +13,15 @@ use confman_core::proposal::{
 use confman_core::rollout::{Batch, HeldState, Rollout};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::verdict::Verdict;
+use confman_core::warning::Warning;
 use confman_testing::builders::{caller, key, path, result_label, settings, value, workflow};
-use confman_testing::world::World;
+use confman_testing::world::{World, lineage};
 use serde_json::{Value, json};
 
 use crate::governance::payments;
+use crate::scenario::{run_at, run_to_world};
 
-const FOLDER: &str = r#"{"web":{"folder":"web"}}"#;
+pub(crate) const FOLDER: &str = r#"{"web":{"folder":"web"}}"#;
 const ONE_FILE: &str = r#"{"web":{"folder":"web","files":["port"]}}"#;
 
 fn accepting(label: &str, governance: Governance) -> NamespaceSettings {
@@ -47,7 +51,7 @@ fn world_with(label: &str, governance: Governance) -> World {
     world
 }
 
-fn deploy(at: &str, name: &str) -> PublishDeploy {
+pub(crate) fn deploy(at: &str, name: &str) -> PublishDeploy {
     let change = DeployedValue {
         before: None,
         value: Some(value("80")),
@@ -246,4 +250,69 @@ fn later_deploy_does_not_wait_behind_an_applied_one() {
     let states: Vec<_> = rollout.changes.iter().map(|change| change.state.clone()).collect();
     assert_eq!(states, [HeldState::Queued, HeldState::Queued]);
     assert_eq!(rollout.attempt, None);
+}
+
+fn blocked(world: &World, audience: Audience<'_>) -> Vec<Warning> {
+    blocked_deploys(&world.state, &path("/pay"), audience).expect("memory is always readable")
+}
+
+#[test]
+fn child_is_announced_exactly_if_it_blocks_a_deploy() {
+    for (child, is_blocking) in [
+        ("", true),
+        ("min=2", true),
+        ("alone", false),
+        ("unprotected", false),
+        ("unprotected min=2", false),
+    ] {
+        let text = format!(
+            "operator initialises c1 admins=root,ruth; root declares /pay as=pay accepts-deploys seconded
+            root declares /pay/api as=api {child} => declared *"
+        );
+        let mut world = run_to_world("child", &text).expect("it is declared");
+        let warnings = blocked(&world, Audience::KubernetesNamespace);
+        assert_eq!(warnings.len(), usize::from(is_blocking), "{child}");
+        for Warning { code, message, .. } in warnings {
+            assert_eq!(code, Warning::DEPLOYS_BLOCKED);
+            assert!(
+                message.contains("ConfigMap web") && message.contains("/pay/api"),
+                "{message}"
+            );
+        }
+        let is_denied = publish(&mut world, deploy("/pay", "web¦port")) == "ApprovalRequired";
+        assert_eq!(is_denied, is_blocking, "{child}");
+    }
+}
+
+#[test]
+fn children_that_review_will_make_blocking_are_announced_to_whoever_may_see_them() {
+    let text = "operator initialises c1 admins=ada owner=ada
+        ada declares /pay as=pay accepts-deploys called=g; leader triggers g => Published *
+        ada makes /pay/one; ada makes /pay/two";
+    let mut world = run_to_world("owner", text).expect("the owner governs");
+    let named = blocked(&world, Audience::Caller(&|_| true));
+    let hidden = blocked(&world, Audience::KubernetesNamespace);
+    assert_eq!((named.len(), hidden.len()), (2, 1));
+    assert!(named.iter().all(|it| it.code == Warning::DEPLOYS_BLOCKED_BY_REVIEW));
+    assert!(named[0].message.contains("/pay/one") && !hidden[0].message.contains("/pay/"));
+    assert_eq!(publish(&mut world, deploy("/pay", "web¦port")), "ok");
+}
+
+#[test]
+fn deploys_that_no_admin_of_the_floor_approved_are_named() {
+    // A later approval of another change does not vouch for the deploys.
+    for (approver, is_named) in [("amy", true), ("ruth", false)] {
+        let text = format!(
+            "operator initialises c1 admins=root,ruth; root declares /shop as=shop admin=ann,amy
+            ann declares /shop/live as=live accepts-deploys called=g; {approver} approves g => Published *
+            ann declares /shop/live as=live accepts-deploys editor=eve seconded => Published *"
+        );
+        let world = run_at(7, "floor", &text).expect("version 7 has no floor");
+        let ids = (1..world.next_position().index).map(|index| format!("pr-{index}"));
+        let load_requests = || Ok::<_, Infallible>(ids.filter_map(|id| world.request(&id)).collect());
+        let lineage = lineage(&world.state, &path("/shop/live"));
+        let Ok(warnings) = unapproved_deploys(&lineage, &world.cluster().identity, load_requests);
+        assert_eq!(warnings.len(), usize::from(is_named), "{approver}");
+        assert!(warnings.iter().all(|it| it.message.contains("an admin of /;")));
+    }
 }

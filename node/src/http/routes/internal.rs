@@ -374,6 +374,8 @@ fn redact_for_operator(request: &mut PublishRequest) {
     }
     // `inheritance` names descendant namespaces, and operators of release 0.2 reject the field.
     request.inheritance = None;
+    // Operators of release 0.7 reject this one.
+    request.requirements.accepts_more_deploys = false;
     if let Subject::Key(spec) = &mut request.subject {
         spec.value = None;
         for change in &mut spec.more {

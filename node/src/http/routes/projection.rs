@@ -18,6 +18,7 @@ use confman_api::projection::{
 use confman_api::target;
 use confman_core::access::Role;
 use confman_core::apply::list_deletion_obstacles;
+use confman_core::deploy::{Audience, blocked_deploys};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
@@ -162,12 +163,13 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
     let read_point = app.read_barrier().await?;
     let (validator, rotation, namespace_path) = (app.validator().clone(), app.rotation.clone(), path.clone());
     let max_count = NamespaceStatus::MAX_COUNT;
-    let (keys, pending_requests, rotation_due) = app
+    let (keys, pending_requests, rotation_due, deploy_warnings) = app
         .read_blocking(move |view| {
             Ok((
                 view.count_live_keys(&namespace_path, max_count)?,
                 view.count_open_requests(&namespace_path, max_count)?,
                 rotation.due_keys(&namespace_path)?,
+                blocked_deploys(view, &namespace_path, Audience::KubernetesNamespace)?,
             ))
         })
         .await?;
@@ -200,6 +202,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         next_freeze,
         schema_warnings,
         deletion_obstacles,
+        deploy_warnings,
         store: store_history(state, read_point.index),
         violations: match violations {
             Ok(violations) => violations,

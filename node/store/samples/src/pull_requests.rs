@@ -106,6 +106,7 @@ pub fn request() -> PublishRequest {
             successor: None,
             co_authors: std::collections::BTreeMap::new(),
             restored_approvals: None,
+            accepts_more_deploys: false,
         },
         pull_request_check: Some(Box::new(PullRequestCheck::Verified(evidence))),
         ..super::request("request-5", RequestState::Published, 20)

@@ -12,7 +12,10 @@ use crate::audit::AuditAction;
 use crate::cluster_version::{BindingVersion, Feature};
 use crate::deploy_scope::{DEPLOYS_LABEL, DeployScopes};
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, effective_retention, iter_lineage};
+use crate::namespace::{
+    ConfigNamespace, Governance, NamespaceSettings, Workflow, effective_retention, effective_workflow,
+    inheritance_chain, iter_lineage,
+};
 use crate::outcome::Rejection;
 use crate::principal::Actor;
 use crate::publish_request::GovernanceChange;
@@ -40,19 +43,13 @@ pub(crate) fn create_namespace<V: StateView>(
     check_path_is_not_key(context, desired.path)?;
     let governance = &desired.settings.governance;
     check_workflow_in_hierarchy(context, desired.path, None, governance.workflow, ancestors)?;
-    let workflow_loosening = rules::find_inherited_workflow_loosening(governance, ancestors, context.cluster()?);
-    if let Some(detail) = &workflow_loosening
-        && !context.has(Feature::UnreviewedRequests)
-    {
-        Err(loosening_needs_approval(format!(
-            "{detail}; create it with the inherited settings, then request this change"
-        )))?;
-    }
-    rules::check_new_schema(context, actor, None, governance)?;
     let descendants = context
         .view
         .namespaces_below(desired.path)
         .map_err(ApplyError::Storage)?;
+    let free_workflow = unprotected_start(context, governance, ancestors, &descendants);
+    let has_looser_workflow = has_looser_workflow(context, governance, free_workflow, ancestors)?;
+    rules::check_new_schema(context, actor, None, governance)?;
     let is_late_parent = !descendants.is_empty() && context.has(Feature::LateParents);
     if !is_late_parent {
         legacy_check_descendants(context, desired, actor, parent, &descendants)?;
@@ -87,7 +84,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let cuts_off_readers = !governance.inherit
         && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
-    let is_looser = shortens_all_copies(governance, ancestors) || workflow_loosening.is_some();
+    let is_looser = shortens_all_copies(governance, ancestors) || has_looser_workflow;
     let causes = [
         (is_recreated, "existed before"),
         (is_late_parent, "is new above existing namespaces"),
@@ -95,7 +92,8 @@ pub(crate) fn create_namespace<V: StateView>(
         (is_looser, "is new"),
     ];
     let reason = if let Some((_, cause)) = causes.into_iter().find(|(applies, _)| *applies) {
-        withhold_loosenings(context, desired, &mut namespace, ancestors)?.then(|| format!("{} {cause}", desired.path))
+        let is_withheld = withhold_loosenings(context, desired, &mut namespace, free_workflow, ancestors)?;
+        is_withheld.then(|| format!("{} {cause}", desired.path))
     } else {
         let partial = initial_roles::split_initial_roles(context, &lineage_of(&namespace))?;
         if let Some(partial) = &partial {
@@ -136,6 +134,49 @@ pub(crate) fn create_namespace<V: StateView>(
     open_governance_request(context, journal, desired.caller, &lineage_of(&namespace), change)
 }
 
+/// The workflow with `protectInherited: false`, if a new namespace asks for that and needs no approval for it.
+///
+/// A protected one would block an ancestor's deploys until the approval, and for good after a rejection. Nobody loses a
+/// protection that they had, unless there are `descendants`, which would inherit the setting.
+fn unprotected_start<V: StateView>(
+    context: &Context<'_, V>,
+    governance: &Governance,
+    ancestors: &Lineage,
+    descendants: &Lineage,
+) -> Option<Workflow> {
+    let is_requested = governance.workflow?.protect_inherited == Some(false);
+    let accepts_deploys = |above: &ConfigNamespace| !DeployScopes::from_labels(&above.settings.labels).0.is_empty();
+    let inherits_deploys = governance.inherit && inheritance_chain(iter_lineage(ancestors)).any(accepts_deploys);
+    let is_allowed = context.has(Feature::UnprotectedChildren) && inherits_deploys && descendants.is_empty();
+    (is_requested && is_allowed).then_some(Workflow {
+        protect_inherited: Some(false),
+        ..Workflow::INHERITED
+    })
+}
+
+/// Whether a new namespace asks for a looser workflow than it inherits, apart from `free_workflow`. Before cluster version
+/// 7, that is refused.
+fn has_looser_workflow<V: StateView>(
+    context: &Context<'_, V>,
+    governance: &Governance,
+    free_workflow: Option<Workflow>,
+    ancestors: &Lineage,
+) -> ApplyResult<bool, V> {
+    let mut inherited = effective_workflow(iter_lineage(ancestors));
+    if let Some(free) = free_workflow {
+        inherited.protect_inherited = free.protect_inherited;
+    }
+    let loosening = rules::find_inherited_workflow_loosening(governance, inherited, context.cluster()?);
+    if let Some(detail) = &loosening
+        && !context.has(Feature::UnreviewedRequests)
+    {
+        Err(loosening_needs_approval(format!(
+            "{detail}; create it with the inherited settings, then request this change"
+        )))?;
+    }
+    Ok(loosening.is_some())
+}
+
 /// Whether a new namespace keeps less than it would inherit, with `allCopies`. That reaches the history of deleted
 /// namespaces below it, even if its own path was never used.
 fn shortens_all_copies(governance: &Governance, ancestors: &Lineage) -> bool {
@@ -144,15 +185,19 @@ fn shortens_all_copies(governance: &Governance, ancestors: &Lineage) -> bool {
 }
 
 /// Takes out of the settings of the new `namespace` whatever an update of an inheriting one would need approval for.
-/// Returns whether there was any.
+/// That one has `free_workflow`. Returns whether there was any.
 fn withhold_loosenings<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
     namespace: &mut ConfigNamespace,
+    free_workflow: Option<Workflow>,
     ancestors: &Lineage,
 ) -> ApplyResult<bool, V> {
     let inheriting = ConfigNamespace {
-        settings: NamespaceSettings::from_governance(Governance::inherited()),
+        settings: NamespaceSettings::from_governance(Governance {
+            workflow: free_workflow,
+            ..Governance::inherited()
+        }),
         ..namespace.clone()
     };
     if find_loosenings(context, &inheriting, desired.settings, ancestors)?.is_empty() {

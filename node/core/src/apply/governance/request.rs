@@ -11,6 +11,7 @@ use crate::apply::unsettled::{check_request_reveals_settled_values, check_rollou
 use crate::audit::AuditAction;
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
+use crate::deploy_scope::DeployScopes;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, RequestId};
 use crate::loosening::Loosening;
@@ -135,6 +136,8 @@ pub(crate) fn open_governance_request_with<V: StateView>(
             (request.required_approvals, request.state, request.is_held) = (0, RequestState::Approved, true);
         }
     }
+    request.requirements.accepts_more_deploys =
+        context.has(Feature::DeployFloors) && accepts_more_deploys(&request, current);
     let reason = request.reason().map(str::to_owned);
     let mut submitted = submission_step(context, identity, caller, reason.as_deref());
     submitted
@@ -164,6 +167,15 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     let outcome = pending_outcome_of(&request);
     journal.put(Change::PutRequest(Box::new(request)));
     Ok(journal.finish(outcome))
+}
+
+fn accepts_more_deploys(request: &PublishRequest, current: &ConfigNamespace) -> bool {
+    let Some(change) = request.settings_change() else {
+        return false;
+    };
+    let before = DeployScopes::from_labels(&current.settings.labels);
+    let after = DeployScopes::from_labels(&change.applied_to(&current.settings).labels);
+    !before.find_loosenings(&after).is_empty()
 }
 
 pub(crate) fn pending_outcome_of(request: &PublishRequest) -> Outcome {

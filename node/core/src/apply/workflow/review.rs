@@ -21,8 +21,8 @@ use crate::principal::{Actor, Principal};
 use crate::proposal::{AuthenticatedReview, Review as ProposedReview, ReviewRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject};
 use crate::reviewers::{
-    can_review, check_distinguishable, find_contributor_name, has_approved, is_asked_from_below, resolve_step_authors,
-    review_action,
+    can_review, check_distinguishable, find_contributor_name, floor_to_approve, has_approved, is_asked_from_below,
+    resolve_step_authors, review_action,
 };
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
@@ -227,6 +227,9 @@ impl<'a> Review<'a> {
         let login = &self.reviewer.login;
         let mut groups = self.authorizing_groups();
         groups.extend(self.identity.people_groups(&self.reviewer.actor.groups).cloned());
+        if let Some(floor) = floor_to_approve(&self.request, &self.lineage) {
+            groups.extend(granting_groups(&self.reviewer.actor, Action::Govern, floor));
+        }
         let rules = &self.request.requirements.rules;
         let is_in_rule = |group: &&Principal| rules.iter().any(|required| required.rule.subjects.contains(group));
         groups.extend(self.reviewer.actor.groups.iter().filter(is_in_rule).cloned());

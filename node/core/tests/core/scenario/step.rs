@@ -6,6 +6,7 @@ use confman_core::access::Role;
 use confman_core::cluster::{ClusterGovernance, RecoveryCause, StampKey};
 use confman_core::cluster_version::Feature;
 use confman_core::delegation::Delegations;
+use confman_core::deploy::DEPLOYS_LABEL;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
 use confman_core::ids::{NamespacePath, Period, RequestId, StandbyName, Timestamp};
@@ -30,6 +31,8 @@ use confman_testing::builders::{
 };
 use confman_testing::forge::source;
 use confman_testing::world::World;
+
+use crate::deploys::{FOLDER, deploy};
 
 /// One action line: the user, the target and the options. Options are consumed as they are read, and an unused one
 /// fails the test.
@@ -117,9 +120,11 @@ impl<'a> Step<'a> {
         let stages = r#"{"rollout":{"stages":[{"name":"canary","readers":["key:canary"]}]}}"#;
         let stages = stages.replacen("canary", self.option("stage-name").unwrap_or("canary"), 1);
         let rollout = self.has("rollout").then(|| (SAFEGUARDS_LABEL.to_owned(), stages));
+        let deploys = self.has("accepts-deploys");
+        let deploys = deploys.then(|| (DEPLOYS_LABEL.to_owned(), FOLDER.to_owned()));
         NamespaceSettings {
             webhooks: self.webhooks(),
-            labels: soak.into_iter().chain(rollout).collect(),
+            labels: soak.into_iter().chain(rollout).chain(deploys).collect(),
             ..settings(self.governance())
         }
     }
@@ -153,7 +158,7 @@ impl<'a> Step<'a> {
             }),
             default_undo_window: self.period("default-undo"),
             max_undo_window: self.period("max-undo"),
-            protect_inherited: None,
+            protect_inherited: self.has("unprotected").then_some(false),
             auto_undo: None,
             omitted: OmittedFields::None,
         };
@@ -219,6 +224,7 @@ impl<'a> Step<'a> {
                 }),
             }),
             "declares" => self.declare(world),
+            "deploys" => Command::PublishDeploy(deploy(self.target, "web¦port")),
             "governs" => self.govern(world),
             "raises" => Command::RaiseClusterVersion(RaiseClusterVersion {
                 to: self

@@ -3,16 +3,21 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
+use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_core::access::Action;
 use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::cluster::ClusterRecord;
+use confman_core::deploy::{Audience, blocked_deploys, unapproved_deploys};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaBinding};
 use confman_core::obstacles::find_obstacles;
+use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_core::warning::Warning;
-use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
+use confman_store::{
+    AuditPosition, AuditRange, FilterAction, PageBudget, ReadError, RequestRange, ScanOrder, SnapshotView,
+};
 use confman_validate::{shared_folder_warnings, standby_warnings_for_settings};
 
 use crate::auth::access::{is_allowed, lineage};
@@ -82,6 +87,9 @@ pub(super) fn after_write(
     warnings.extend(validator.binding_warnings(view, path, requested.as_ref())?);
     warnings.extend(withdrawn_requests(view, path, index)?);
     warnings.extend(shared_folders(view, caller, path)?);
+    for above in path.self_and_ancestors() {
+        warnings.extend(readable_blocked_deploys(view, caller, &above)?);
+    }
     let descendants = view.namespaces_below(path)?;
     let readable = descendants.iter().map(|it| &it.path);
     let readable = readable.filter(|it| is_allowed(view.namespaces(), caller, Action::ReadPublished, it));
@@ -102,7 +110,42 @@ pub(super) fn on_read(
     if namespace.settings.governance.schema.is_some() {
         warnings.extend(validator.schema_warnings(view, namespace)?);
     }
+    warnings.extend(readable_blocked_deploys(view, caller, &namespace.path)?);
+    if let Some(cluster) = view.cluster()? {
+        let lineage = lineage(view.namespaces(), &namespace.path);
+        let load_requests = || recent_settings_requests(view, &namespace.path);
+        warnings.extend(unapproved_deploys(&lineage, &cluster.identity, load_requests)?);
+    }
     Ok(warnings)
+}
+
+fn readable_blocked_deploys(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    path: &NamespacePath,
+) -> Result<Vec<Warning>, ReadError> {
+    let may_read = |other: &NamespacePath| is_allowed(view.namespaces(), caller, Action::ReadPublished, other);
+    let mut warnings = blocked_deploys(view, path, Audience::Caller(&may_read))?;
+    warnings.retain(|_| may_read(path));
+    Ok(warnings)
+}
+
+/// The requests for the settings of `path`, among as many of the newest requests as one page of a listing scans.
+fn recent_settings_requests(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Vec<PublishRequest>, ReadError> {
+    let range = RequestRange {
+        below: path,
+        only_open: false,
+        before: None,
+    };
+    let limit = limits::REQUESTS_SCANNED.value;
+    let mut budget = PageBudget {
+        items: limit,
+        bytes: 8 * PageBudget::DEFAULT_BYTES,
+    };
+    let page = view.list_requests_in_subtree(range, limit, &mut budget, |request| {
+        (request.namespace == *path && request.settings_change().is_some()).then_some(request)
+    })?;
+    Ok(page.items)
 }
 
 fn shared_folders(

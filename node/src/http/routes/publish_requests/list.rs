@@ -375,7 +375,8 @@ fn count_under_review_rules(
     namespaces: &Namespaces,
     cluster: &ClusterRecord,
 ) -> Option<Approvals> {
-    let has_rules = !request.requirements.rules.is_empty() || request.evidence().is_some();
+    let requirements = &request.requirements;
+    let has_rules = !requirements.rules.is_empty() || requirements.accepts_more_deploys || request.evidence().is_some();
     (has_rules && !request.state.is_final())
         .then(|| count_approvals(request, &lineage(namespaces, &request.namespace), &cluster.identity))
 }

@@ -537,3 +537,38 @@ async fn promotion_does_not_call_an_applied_deploy_delivered() {
     let found = site.tree.user("eve").post("/promotion/source", body).await.json();
     assert_eq!(found["summary"], "published, not monitored (1 key)");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn protected_child_is_announced_to_its_creator_and_to_the_operator() {
+    let site = accepting(json!({}), false).await;
+    let child = format!("{}/worker", site.paths[REGION]);
+    let created = site.tree.create(&child, json!({})).await.json();
+    let parent = site.tree.namespace(&site.paths[REGION]).await;
+    for warnings in [&created["warnings"], &parent["effective"]["warnings"]] {
+        assert_eq!(warnings[0]["code"], "DeploysBlocked", "{warnings}");
+        assert!(warnings.to_string().contains(&child), "{warnings}");
+    }
+    // No object declares the child, so those who only deploy are not told its path.
+    let request = deploy(&site, 1, &[("a", Some("old"), "new")]);
+    let status = site.operator.get_namespace_status(&request.namespace).await;
+    let announced = json!(status.expect("a status").deploy_warnings);
+    for text in [announced, json!(dry_run(&site, &request).await)].map(|it| it.to_string()) {
+        assert!(text.contains("a namespace below") && !text.contains(&child), "{text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn admin_of_the_floor_is_named_and_can_approve_without_a_role_below() {
+    let site = Site::new(json!({}), json!({})).await;
+    let (tree, team) = (&site.tree, format!("{}/team", site.paths[0]));
+    let governance = json!({"inherit": false, "roles": {"admin": users(&["tom", "tim"])}});
+    tree.approve_if_pending(tree.create(&team, governance).await).await;
+    let settings = json!({"labels": {DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#}, "governance": {}});
+    let submitted = tree.user("tom").put(&format!("/namespaces{team}/live"), settings).await;
+    let request = tree.approve_by(&tree.pending_request(&submitted).await, &["tim"]).await;
+    assert_eq!(request["state"], "PendingReview", "{request}");
+    let rule = &request["review"]["unmetRules"][0];
+    assert_eq!(rule["namespace"], site.paths[0], "{rule}");
+    assert!(rule["message"].to_string().contains("user:amy"), "{rule}");
+    assert_eq!(tree.approve_by(&request, &["amy"]).await["state"], "Published");
+}

@@ -6,7 +6,7 @@ use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, invalid_field};
 use crate::apply::folders::check_folder_owners;
-use crate::apply::inheritance::{check_effect_needs_no_approval, check_not_frozen, effect_of_write};
+use crate::apply::inheritance::{check_deploy_needs_no_approval, check_not_frozen, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::unsettled::{check_overrides_no_activation, check_reveals_settled_values};
 use crate::apply::validation::{ValidationTarget, check_verdict, rules_for_key};
@@ -121,7 +121,7 @@ fn check_rules<V: StateView>(
         check_not_final(context, lineage, key)?;
     }
     let effect = effect_of_write(context, lineage, &Edit::Values(command.values().collect()), verdict)?;
-    check_effect_needs_no_approval(context, effect.as_ref(), &operator)?;
+    check_deploy_needs_no_approval(context, effect.as_ref())?;
     // Only the verdict for a single key names its live version.
     let first_key = command.changes.keys().next();
     let live = first_key

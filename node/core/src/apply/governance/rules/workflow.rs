@@ -194,10 +194,9 @@ fn below_floor_rejection(field: &str, floor: &str, ancestor: &NamespacePath) -> 
 /// an ancestor's floor are rejected separately, by `check_workflow_floor`.
 pub(crate) fn find_inherited_workflow_loosening(
     new: &Governance,
-    ancestors: &Lineage,
+    inherited: Workflow,
     cluster: &ClusterRecord,
 ) -> Option<String> {
-    let inherited = effective_workflow(iter_lineage(ancestors));
     let mut effective = new.workflow.map_or(inherited, |own| own.merge_strictest(inherited));
     // Unlike any other number, 0 overrides the inherited one.
     if new.workflow.is_some_and(|own| own.min_approvers == 0) {
