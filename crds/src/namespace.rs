@@ -191,7 +191,7 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-    /// `Delivered`, `Drifted`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+    /// `Delivered`, `Drifted`, `DeploysBlocked`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -318,6 +318,10 @@ pub struct PendingGovernance {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), inner(length(max = 600)))]
     pub approved_by: Vec<String>,
+    /// The approvals that only certain people can give, such as `1 approval from user:ada for acceptDeploys`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 1024)))]
+    pub unmet_rules: Vec<String>,
     /// The approvals in `status.reviews` that the nodes have accepted, as a map of user name to the time of the
     /// review's stamp.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -22,7 +22,7 @@ pub(crate) enum Reason {
     NodeRefused, NotRenderable, Projected, Projecting, RestartDenied, SchemaChanged, SchemaMissing, SecretInvalid,
     SecretMissing, SecretNotLabelled, SecretNotReadable, SecretOfAnother, SecretsReady, TooLarge, ValuesBreakSchema,
     ValuesHold, ValuesTooOld, WriteDenied, AdoptionPending, EditIgnored, AwaitingValues, Held,
-    DeployRefused, DeployUndone, Deploying,
+    DeployRefused, DeployUndone, Deploying, ProtectedDescendant,
     // Reasons of a `PublishRequest`.
     AlreadyApplied, ExpiryFailed, OfAnotherCluster, Standby, StandbyInvalid, Submitted, Unreadable, ValueChangedSince,
     UnknownState, WaitingForPublisher,

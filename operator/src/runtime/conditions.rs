@@ -30,6 +30,7 @@ const SUMMARY_ORDER: &[(&str, &str)] = &[
     ("GovernanceDiffers", "True"),
     ("Conflict", "True"),
     ("Held", "True"),
+    ("DeploysBlocked", "True"),
     ("Delegated", "False"),
     ("CaPublished", "False"),
     (SCHEMA_VALID, "False"),

@@ -31,7 +31,8 @@ pub fn effective_lines(request: &PublishRequestView) -> Vec<String> {
     changes.map(line).chain(unsettled).collect()
 }
 
-/// Formats the approvals of a governance change, such as `1 of 2 approvals`. `None` if one approval is enough.
+/// Formats the approvals of a governance change, such as `1 of 2 approvals`, and the first rule that they do not meet.
+/// `None` if one approval is enough, and no rule is unmet.
 pub fn governance_approvals(review: &ReviewView) -> Option<String> {
     let (counted, needed) = (review.approvals_counted.len(), review.approvals_needed);
     let by_whom = if review.needs_admin {
@@ -39,7 +40,9 @@ pub fn governance_approvals(review: &ReviewView) -> Option<String> {
     } else {
         ""
     };
-    (needed > 1).then(|| format!("{counted} of {needed} approvals{by_whom}"))
+    let unmet = review.unmet_rules.first();
+    let missing = unmet.map_or_else(String::new, |rule| format!("; still needs {}", rule.message));
+    (needed > 1 || unmet.is_some()).then(|| format!("{counted} of {needed} approvals{by_whom}{missing}"))
 }
 
 /// Truncates `lines` to fit in a status, and appends a count of the omitted lines.

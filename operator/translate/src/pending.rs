@@ -4,13 +4,14 @@
 use confman_api::internal::Operation;
 use confman_api::loosening::Loosening;
 use confman_api::projection::PendingGovernance;
-use confman_api::publish_request::PublishRequestView;
+use confman_api::publish_request::{PublishRequestView, Requirements, ReviewView};
 use confman_crds::{PendingGovernance as Shown, RefusedReview, Review};
 
 pub use crate::compat::pending::*;
 use crate::text::truncate;
 
 const MAX_LOOSENING_SUMMARY_BYTES: usize = 1024;
+const MAX_RULE_BYTES: usize = 1024;
 const MAX_AUTHORS_BYTES: usize = 512;
 
 /// Names the authors because of whom `request` needs a review, and says how its requester goes on without one.
@@ -62,8 +63,15 @@ pub fn to_status(pending: &PendingGovernance, reviews: &[Review], rejected: &[Re
         requested_by: pending.requested_by.clone(),
         loosens: truncate(&pending.loosens, MAX_LOOSENING_SUMMARY_BYTES),
         approved_by: pending.approved_by.iter().map(ToString::to_string).collect(),
+        unmet_rules: Vec::new(),
         accepted_reviews: accepted_approvals(pending, reviews, rejected)
             .filter_map(stamped)
             .collect(),
     }
+}
+
+/// Builds `status.governance.unmetRules` from the review of the pending request.
+pub fn unmet_rules(review: &ReviewView) -> Vec<String> {
+    let rules = review.unmet_rules.iter().take(Requirements::MAX_RULES);
+    rules.map(|rule| truncate(&rule.message, MAX_RULE_BYTES)).collect()
 }

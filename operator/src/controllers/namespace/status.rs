@@ -6,7 +6,7 @@ use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance, Pr
 use confman_translate::adoption::moving;
 use confman_translate::inheritance::governance_approvals;
 use confman_translate::mac::{signed_digest, status_digests};
-use confman_translate::pending::{describe_reviewed_authors, to_status};
+use confman_translate::pending::{describe_reviewed_authors, to_status, unmet_rules};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Resource as _, ResourceExt as _};
 
@@ -157,7 +157,11 @@ fn apply_sync_result(
     let reviews = object.status.as_ref().map_or(&[][..], |status| &status.reviews);
     let pending = live.governance.as_ref();
     let relayed_reviews = if synced.has_unsigned_reviews { &[] } else { reviews };
-    status.governance = pending.map(|pending| to_status(pending, relayed_reviews, &synced.refused_reviews));
+    let review = synced.request.as_ref().and_then(|request| request.review.as_ref());
+    status.governance = pending.map(|pending| PendingGovernance {
+        unmet_rules: review.map(unmet_rules).unwrap_or_default(),
+        ..to_status(pending, relayed_reviews, &synced.refused_reviews)
+    });
     status.refused_reviews.clone_from(&synced.refused_reviews);
     if synced.is_adopting {
         return;

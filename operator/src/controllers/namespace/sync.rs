@@ -29,8 +29,9 @@ use crate::runtime::signing::StampSigner;
 use crate::uid_map::Forget as _;
 
 /// The condition types that the sync step computes.
-pub(super) const SYNC_CONDITIONS: [&str; 9] = [
+pub(super) const SYNC_CONDITIONS: [&str; 10] = [
     DRIFTED,
+    DEPLOYS_BLOCKED,
     CA_PUBLISHED,
     PROJECTED,
     DELIVERED,
@@ -44,6 +45,7 @@ pub(super) const SYNC_CONDITIONS: [&str; 9] = [
 /// then.
 pub(super) const CONDITIONS_KEPT_ON_REJECTION: [&str; 1] = [WEBHOOKS_READY];
 const ROTATION_DUE: &str = "RotationDue";
+const DEPLOYS_BLOCKED: &str = Warning::DEPLOYS_BLOCKED;
 /// Condition type: `False` once the cluster's `spec.delegations` no longer lets this Kubernetes namespace declare the
 /// path, and absent otherwise.
 const DELEGATED: &str = "Delegated";
@@ -284,9 +286,25 @@ impl SyncResult {
             .map(|of_rollout| self.adoptions.delivered(of_rollout));
         let drifted = self.adoptions.drifted();
         let synced = [&self.projected, &delivered, &self.webhooks, &self.ca_failure, &drifted].map(Option::clone);
-        let observed = [schema, rotation, undelegated, freeze::frozen_condition(live)];
+        let blocked = deploys_blocked_condition(&live.deploy_warnings);
+        let observed = [schema, rotation, undelegated, freeze::frozen_condition(live), blocked];
         synced.into_iter().chain(observed).flatten().collect()
     }
+}
+
+/// Returns the `DeploysBlocked` condition. It is `False` while only turning review on would block them.
+fn deploys_blocked_condition(warnings: &[Warning]) -> Option<ConditionSpec> {
+    if warnings.is_empty() {
+        return None;
+    }
+    let message = Warning::summarize(warnings);
+    Some(if warnings.iter().any(|it| it.code == Warning::DEPLOYS_BLOCKED) {
+        Reason::ProtectedDescendant
+            .with(message)
+            .condition(DEPLOYS_BLOCKED, "True")
+    } else {
+        Reason::HasOwner.with(message).condition(DEPLOYS_BLOCKED, "False")
+    })
 }
 
 #[cfg(test)]
@@ -313,6 +331,33 @@ mod tests {
             .find(|condition| condition.type_ == SCHEMA_VALID);
         let found = found.expect("a schema applies");
         assert!(found.status == "True" && found.message.ends_with("Warning: rate: is text"));
+    }
+
+    #[test]
+    fn blocked_deploys_are_a_condition_that_is_false_while_review_is_off() {
+        let key = ConfigKey::parse("acceptDeploys").expect("a key");
+        for (codes, expected) in [
+            (vec![], None),
+            (vec![Warning::DEPLOYS_BLOCKED_BY_REVIEW], Some("False")),
+            (
+                vec![Warning::DEPLOYS_BLOCKED_BY_REVIEW, Warning::DEPLOYS_BLOCKED],
+                Some("True"),
+            ),
+        ] {
+            let warnings = codes
+                .iter()
+                .map(|code| Warning::new(code, &key, "by /shop/api".to_owned()));
+            let synced = SyncResult {
+                live: Some(NamespaceStatus {
+                    deploy_warnings: warnings.collect(),
+                    ..NamespaceStatus::default()
+                }),
+                ..SyncResult::default()
+            };
+            let found = synced.conditions().into_iter().find(|it| it.type_ == DEPLOYS_BLOCKED);
+            assert_eq!(found.as_ref().map(|it| it.status), expected);
+            assert!(found.is_none_or(|it| it.message.contains("/shop/api")));
+        }
     }
 
     #[test]

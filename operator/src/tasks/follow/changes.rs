@@ -43,7 +43,7 @@ pub(super) enum Impact {
     Own,
     /// Its own namespace was created, usually by its own reconcile, and has not changed since.
     Created,
-    /// The governance of an ancestor or of the cluster changed.
+    /// The governance of an ancestor or of the cluster changed, or that of a descendant that may block its deploys.
     InheritedGovernance,
     /// Only values that it inherits changed.
     InheritedValues,
@@ -130,6 +130,7 @@ impl ChangeBatch {
         let path = &object.spec.path;
         let has_ancestor = |paths: &BTreeSet<NamespacePath>| paths.iter().any(|changed| is_below(path, changed));
         let inherits = inherits_values(object);
+        let accepts_deploys = object.spec.projections.iter().any(|it| it.accept_deploys == Some(true));
         if self.paths.contains(path) {
             Some(Impact::Own)
         } else if self.created.contains(path) {
@@ -137,6 +138,7 @@ impl ChangeBatch {
         } else if self.is_cluster_wide
             || has_ancestor(&self.settings_changed)
             || (inherits && has_ancestor(&self.governance_changed))
+            || (accepts_deploys && self.affects_rules(path))
         {
             Some(Impact::InheritedGovernance)
         } else {
@@ -249,6 +251,15 @@ mod tests {
             impacts,
             [Some(Impact::Own), Some(Impact::InheritedGovernance), None, None]
         );
+    }
+
+    #[test]
+    fn new_child_affects_only_a_parent_that_accepts_deploys() {
+        let (mut changes, mut parent) = (ChangeBatch::default(), object("/shop", false));
+        changes.add(&change("namespace.created", "/shop/api", None));
+        assert_eq!(changes.impact_on(&parent), None);
+        parent.spec.projections[0].accept_deploys = Some(true);
+        assert_eq!(changes.impact_on(&parent), Some(Impact::InheritedGovernance));
     }
 
     #[test]
