@@ -211,10 +211,23 @@ pub(crate) fn format_table(loosenings: &[PendingLoosening]) -> String {
             excerpt(&format!("{state}{}", pending.loosens), 60).into(),
         ]);
     }
+    let unmet = loosenings.iter().filter(|it| !it.pending.unmet_rules.is_empty());
+    let unmet: Vec<_> = unmet
+        .map(|it| format!("{}{}\n", it.object, unmet_clause(&it.pending)))
+        .collect();
     format!(
-        "{table}\nRead all of it: {KUBECTL_CONFMAN} review {}\n",
+        "{table}\n{}Read all of it: {KUBECTL_CONFMAN} review {}\n",
+        sanitize(&unmet.concat()),
         sanitize(&first.object)
     )
+}
+
+/// Says whose approval `pending` still needs, in words that follow a name. Empty if any admin's will do.
+pub(crate) fn unmet_clause(pending: &PendingGovernance) -> String {
+    if pending.unmet_rules.is_empty() {
+        return String::new();
+    }
+    sanitize(&format!(" (still needs {})", pending.unmet_rules.join(", and ")))
 }
 
 #[derive(Debug, Default)]

@@ -70,7 +70,7 @@ async fn workload_moves_to_its_own_path_with_its_hotfix_and_merge_base() {
     let onboard = format!("{plugin} onboard /teams/shop/worker worker --adopt");
     assert_shows(&run(&onboard), 0, &["moves from /teams/shop", "--apply"]);
     let applied = run(&format!("{onboard} --apply"));
-    assert_shows(&applied, 0, &["Waiting for approval"]);
+    assert_shows(&applied, 0, &["Waiting for approval", "user:bob", "for acceptDeploys"]);
 
     // The old path still delivers a hotfix, and the move does not go on without it.
     let hotfix = json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest", "metadata": {"name": "hotfix"},

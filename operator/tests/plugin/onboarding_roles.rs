@@ -157,6 +157,33 @@ async fn owner_adds_moves_and_offboards_in_one_run_each() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn only_a_protected_child_blocks_deploys_and_is_announced_before_review_is_on() {
+    let cluster = Cluster::owned_by("platform").await;
+    let shop = Box::pin(Shop::new(&cluster)).await;
+    let adopt = format!("onboard /shop web --adopt {QUICK} --timeout 10s");
+    shop.run(&adopt, "is onboarded");
+    let reader = "onboard /shop/api api --reader --apply --timeout 10s";
+    shop.run(reader, "deploys to /shop pass");
+
+    let child = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": "jobs"},
+        "spec": {"clusterRef": {"name": "demo", "namespace": cluster.world.namespace}, "path": "/shop/jobs"}});
+    let apply = format!("echo '{child}' | kubectl --context platform create -f -");
+    assert_shows(&shop.terminal.capture(&apply), 0, &[]);
+    let condition = |field: &str| {
+        let path = format!(r#"{{.status.conditions[?(@.type=="DeploysBlocked")].{field}}}"#);
+        query("confignamespace shop", &path)
+    };
+    wait_for(&shop.terminal, &condition("message"), "/shop/jobs").await;
+
+    let screen = shop.run("enable-review --admins bob --yes", "Review is on.");
+    assert_eq!(screen.matches("/shop/jobs inherits").count(), 2, "{screen}");
+    assert!(!screen.contains("/shop/api"), "{screen}");
+    wait_for(&shop.terminal, &condition("status"), "True").await;
+    let doctor = format!("{} doctor", shop.plugin);
+    wait_for(&shop.terminal, &doctor, "/shop/jobs inherits").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn approver_needs_only_confmans_roles() {
     let cluster = Cluster::serving().await;
     let shop = Box::pin(Shop::new(&cluster)).await;

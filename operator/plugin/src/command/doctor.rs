@@ -4,6 +4,7 @@
 mod admission;
 mod argo_cd;
 mod bindings;
+mod deploys;
 mod finding;
 mod folders;
 mod former_admins;

@@ -4,6 +4,7 @@
 //! Once review is on, a run only brings the roles up to date.
 
 mod admins;
+mod deploys;
 mod report;
 
 use std::collections::BTreeSet;
@@ -77,12 +78,14 @@ pub(crate) async fn run(connection: &Connection, args: &EnableReview) -> Result<
     let mut teams: BTreeSet<_> = objects.iter().filter_map(kube::ResourceExt::namespace).collect();
     teams.remove(&home.namespace);
 
+    let blocked = Box::pin(deploys::describe_blocked(&nodes)).await;
     if owner.is_some() {
+        blocked.lines().for_each(print_notice);
         *cluster = Box::pin(turn_on(&home, &desired, &teams, args)).await?;
     } else {
         Box::pin(write_admins(&home, &desired, &teams, false)).await?;
     }
-    write(&report::render_result(&cluster, &objects))
+    write(&(report::render_result(&cluster, &objects) + &blocked))
 }
 
 async fn read_root_admins(nodes: &NodeConnection) -> Result<BTreeSet<Principal>, Failure> {

@@ -34,6 +34,7 @@ mod config_namespace;
 mod config_set;
 mod consumers;
 mod extra_keys;
+mod inheritance;
 mod input;
 mod messages;
 mod observe;

@@ -9,7 +9,7 @@ use super::{DecisionInput, write_review};
 use crate::client::connection::Connection;
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
-use crate::governance::{GovernanceDiff, GovernanceState, Governed, nothing_pending_error};
+use crate::governance::{GovernanceDiff, GovernanceState, Governed, nothing_pending_error, unmet_clause};
 use crate::objects::conditions;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::write;
@@ -78,7 +78,8 @@ fn review_outcome<K: Governed>(object: &K, user: &KubernetesUser, decision: Deci
                 return ControlFlow::Break(Ok(format!("{qualified_name}: {reason}")));
             }
             let message = format!(
-                "{qualified_name}: you approved, and another admin must too; until then the old settings apply"
+                "{qualified_name}: you approved, and another admin must too{}; until then the old settings apply",
+                unmet_clause(pending)
             );
             return ControlFlow::Break(Ok(message));
         }

@@ -8,7 +8,6 @@ mod access;
 mod capacity;
 mod deploys;
 mod first_values;
-mod inheritance;
 mod readopt;
 mod reconnect;
 mod repository;
@@ -31,7 +30,7 @@ use super::observe::State;
 use super::plan::Plan;
 use super::workload::Workload;
 use super::write::{HELM_RELEASE_ANNOTATION, Write};
-use super::{config_namespace, config_set, restarts};
+use super::{config_namespace, config_set, inheritance, restarts};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::{JsonPatch, set_annotation};
 

@@ -194,6 +194,8 @@ pub(super) struct Input {
     pub(super) undo_window: Option<Period>,
     /// Whether the path or an ancestor sets `workflow.protectInherited: true`.
     pub(super) must_protect_inherited: bool,
+    /// The nearest namespace above whose deploys the path inherits.
+    pub(super) deploying_ancestor: Option<NamespacePath>,
     pub(super) token_issuer: TokenIssuer,
 }
 

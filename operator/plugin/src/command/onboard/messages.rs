@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_api::principal::Principal;
+use confman_api::warning::Warning;
 
 use super::input::Input;
 use super::observe::State;
@@ -10,6 +11,7 @@ use super::plan::Plan;
 use super::progress::Approval;
 use super::protection;
 use super::workload::restart_obstacle;
+use crate::objects::conditions;
 use crate::objects::ownership::{enable_review_command, is_review_off, machine_notice};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::text::comma_separated;
@@ -78,7 +80,7 @@ pub(super) fn done_message(
     has_written: bool,
     replaced: Option<&BTreeSet<String>>,
 ) -> String {
-    let outcome = outcome_message(input, plan, has_written, replaced);
+    let outcome = outcome_message(input, plan, has_written, replaced) + &blocked_deploys_warning(state);
     if !input.is_unreviewed {
         return outcome;
     }
@@ -107,6 +109,13 @@ pub(super) fn done_message(
         enable_review_command()
     ));
     lines.join("\n")
+}
+
+/// A path below this one may have been there before its deploys were accepted.
+fn blocked_deploys_warning(state: &State) -> String {
+    let status = state.config_namespace.as_ref().and_then(|it| it.status.as_ref());
+    let blocked = status.and_then(|status| conditions::find(&status.conditions, Warning::DEPLOYS_BLOCKED));
+    blocked.map_or_else(String::new, |blocked| format!("warning: {}\n", blocked.message))
 }
 
 fn outcome_message(input: &Input, plan: &Plan, has_written: bool, replaced: Option<&BTreeSet<String>>) -> String {

@@ -32,6 +32,7 @@ use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::objects::delegation::{self, is_within};
+use crate::objects::deploys::find_deploying_ancestor;
 use crate::objects::installation;
 use crate::objects::json_patch::JsonPatch;
 use crate::objects::ownership::is_review_off;
@@ -171,7 +172,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let is_unreviewed = is_root_admin && !args.approve && cluster.as_ref().is_ok_and(is_review_off);
     let mut admin_paths = Vec::from_iter(is_root_admin.then(NamespacePath::root));
     let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));
-    let (mut permanent_keys, mut must_protect_inherited) = (Vec::new(), false);
+    let (mut permanent_keys, mut must_protect_inherited, mut deploying_ancestor) = (Vec::new(), false, None);
     let stored = match cluster {
         Ok(cluster) => Box::pin(read_from_nodes(connection, &cluster, args)).await,
         Err(failure) => Err(failure),
@@ -182,6 +183,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
             admin_paths.extend(stored.admin_paths);
             (permanent_keys, must_protect_inherited) = (stored.permanent_keys, stored.must_protect_inherited);
             (live_digests, undo_window) = (stored.live_digests, stored.undo_window);
+            deploying_ancestor = stored.deploying_ancestor;
         }
         // Whether the user is an admin is then left to the nodes, and the object's status gives their answer.
         Err(_) if args.reader && is_declared => admin_paths.push(args.path.clone()),
@@ -210,6 +212,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         permanent_keys,
         undo_window,
         must_protect_inherited,
+        deploying_ancestor,
         token_issuer: if args.reader {
             token_issuer(connection).await
         } else {
@@ -437,6 +440,7 @@ struct Stored {
     permanent_keys: Vec<String>,
     undo_window: Option<Period>,
     must_protect_inherited: bool,
+    deploying_ancestor: Option<NamespacePath>,
 }
 
 async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args: &Onboard) -> Result<Stored, Failure> {
@@ -460,6 +464,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
     let limits = workflows.iter().filter_map(|it| it.max_undo_window);
     let window = limits.fold(defaults.fold(MIN_UNDO_WINDOW, Ord::max), Ord::min);
     let undo_window = (window >= MIN_UNDO_WINDOW).then_some(window);
+    let deploying_ancestor = find_deploying_ancestor(&listed, &args.path);
     let existing = listed.into_iter().map(|view| ExistingPath {
         path: view.path,
         owner: view.managed_by.map(|claim| (claim.kubernetes_namespace, claim.name)),
@@ -478,6 +483,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         permanent_keys,
         undo_window,
         must_protect_inherited,
+        deploying_ancestor,
     })
 }
 

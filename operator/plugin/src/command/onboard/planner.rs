@@ -16,7 +16,7 @@ use super::sources::{self, Sources, is_own_projection};
 use super::undo;
 use super::workload::{Workload, adoption_advice};
 use super::write::{Write, manifest};
-use super::{adopt, bindings, config_namespace, config_set, extra_keys, reader, restarts, switch};
+use super::{adopt, bindings, config_namespace, config_set, extra_keys, inheritance, reader, restarts, switch};
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 
@@ -44,8 +44,9 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
         state.config_namespace.as_ref(),
         reading.map(|it| reader::subject(input, it)),
     );
-    let desired = config_namespace::desired(input, existing, subject.as_ref(), moving.is_some())?;
-    let fresh = config_namespace::desired(input, None, subject.as_ref(), moving.is_some())?;
+    let mut desired = config_namespace::desired(input, existing, subject.as_ref(), moving.is_some())?;
+    let mut fresh = config_namespace::desired(input, None, subject.as_ref(), moving.is_some())?;
+    inheritance::let_deploys_pass(input, state, &mut desired, &mut fresh, &mut plan.notes);
     plan.has_other_settings = desired.spec != fresh.spec;
     plan.setup.extend(Write::between(existing, &desired));
     plan.workload = workload.cloned();

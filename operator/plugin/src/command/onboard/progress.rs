@@ -12,7 +12,7 @@ use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
 use super::protection;
-use crate::governance::Governed;
+use crate::governance::{Governed, unmet_clause};
 use crate::objects::conditions::{find, find_true};
 use crate::objects::ownership::resolved_root_admins;
 use crate::request::{self, status_digest};
@@ -235,7 +235,7 @@ fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGover
     }
     Step::Approve(Approval {
         namespace: object.namespace().unwrap_or_default(),
-        description: format!("{target}, by {approvers}: {}", pending.loosens),
+        description: format!("{target}{}, by {approvers}: {}", unmet_clause(pending), pending.loosens),
         target,
         digest: pending.digest.clone(),
         is_for_values: false,

@@ -59,6 +59,7 @@ fn input(line: &str) -> Input {
         permanent_keys: Vec::new(),
         undo_window: Some(Period::from_secs(3600)),
         must_protect_inherited: false,
+        deploying_ancestor: None,
         token_issuer: TokenIssuer::Url("https://kubernetes.default.svc".to_owned()),
     }
 }

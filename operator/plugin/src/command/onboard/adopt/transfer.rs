@@ -17,14 +17,14 @@ use confman_translate::adoption::{self, NEXT_OWNER_ANNOTATION};
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::{access, inheritance};
-use crate::command::onboard::config_namespace;
+use super::access;
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::observe::origin::{Origin, Record};
 use crate::command::onboard::plan::Plan;
 use crate::command::onboard::workload::{Workload, to_patch};
 use crate::command::onboard::write::Write;
+use crate::command::onboard::{config_namespace, inheritance};
 use crate::failure::Failure;
 use crate::objects::json_patch::{JsonPatch, add, remove_annotation, set_annotation};
 use crate::text::comma_separated;

@@ -92,6 +92,24 @@ fn new_path_below_the_teams_own_lets_its_deploys_pass() {
 }
 
 #[test]
+fn every_mode_lets_the_deploys_above_pass_and_says_from_when() {
+    for line in ["/teams/shop", "/teams/shop web", "/teams/shop web --reader", ACCEPT] {
+        for (version, is_owner, waits) in [(7, false, true), (7, true, false), (8, false, false)] {
+            let (mut objects, mut input) = (Objects::new(), input(line));
+            objects.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": version});
+            input.deploying_ancestor = input.args.path.parent();
+            input.is_unreviewed = is_owner;
+            let plan = super::plan(&input, &objects.state()).expect("a plan");
+            let notes = plan.notes.concat();
+            assert!(notes.contains("deploys to /teams pass"), "{line}: {notes}");
+            assert_eq!(notes.contains("Until that is approved"), waits, "{line}: {notes}");
+            objects.write(plan.setup);
+            assert_eq!(objects.spec()["workflow"], json!({"protectInherited": false}), "{line}");
+        }
+    }
+}
+
+#[test]
 fn deployer_raises_the_question_unless_the_flag_answers_it() {
     let mut objects = at_version_7();
     objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "argocd-controller"}]);

@@ -1,0 +1,21 @@
+//! Lists the deploys that a protected descendant blocks, and those that are accepted without the approval that they would
+//! need today.
+
+use super::finding::Finding;
+use crate::client::nodes::NodeConnection;
+use crate::objects::deploys::read_warnings;
+
+const CHECK_NAME: &str = "deploys";
+
+pub(super) async fn check(nodes: &NodeConnection) -> Vec<Finding> {
+    let Ok(warnings) = Box::pin(read_warnings(nodes)).await else {
+        let why = "the namespaces that accept deploys cannot be read";
+        return vec![Finding::skipped(CHECK_NAME, why)];
+    };
+    let mut findings = Vec::new();
+    for warning in &warnings {
+        let (problem, fix) = warning.message.rsplit_once("; ").unwrap_or((&warning.message, ""));
+        findings.push(Finding::warning(CHECK_NAME, problem).with_fix(fix));
+    }
+    findings
+}
