@@ -21,7 +21,7 @@ use confman_core::proposal::{
     Command, DeclareNamespace, FailedRollout, GovernCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey,
     Review, ReviewRequest, SubmitRequest, UndoRollout, UndoWrite, WithdrawCause, WithdrawRequest,
 };
-use confman_core::publish_request::{Decision, PublishRequest, RequestState, Subject};
+use confman_core::publish_request::{Decision, PublishRequest, RequestState, Requirements, Subject};
 use confman_core::rollout::direct_write_index;
 use confman_core::stamp::StampedUser;
 use confman_replication::write::{ProposeError, WriteResult};
@@ -374,8 +374,13 @@ fn redact_for_operator(request: &mut PublishRequest) {
     }
     // `inheritance` names descendant namespaces, and operators of release 0.2 reject the field.
     request.inheritance = None;
-    // Operators of release 0.7 reject this one.
-    request.requirements.accepts_more_deploys = false;
+    // Those of release 0.7 reject any other requirement, and no operator reads them.
+    request.requirements = Requirements {
+        rules: std::mem::take(&mut request.requirements.rules),
+        min_native_approvals: request.requirements.min_native_approvals,
+        any_spelling: request.requirements.any_spelling,
+        ..Requirements::default()
+    };
     if let Subject::Key(spec) = &mut request.subject {
         spec.value = None;
         for change in &mut spec.more {
