@@ -74,22 +74,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     }
     let id = new_request_id(context)?;
     let identity = &context.cluster()?.identity;
-    // Link the request from its namespace or cluster so that the next change finds it. Do not bump the revision, since
-    // the settings in force are unchanged.
-    let link = match &change {
-        GovernanceChange::Settings(_) => Some(Change::PutNamespace(Box::new(ConfigNamespace {
-            governance_request: Some(id.clone()),
-            ..ConfigNamespace::clone(current)
-        }))),
-        GovernanceChange::Cluster(_) => Some(Change::PutCluster(ClusterRecord {
-            governance_request: Some(id.clone()),
-            ..context.cluster()?.clone()
-        })),
-        GovernanceChange::Entry { .. }
-        | GovernanceChange::Identity(_)
-        | GovernanceChange::StampKey(_)
-        | GovernanceChange::Erasure(_) => None,
-    };
+    let link = link_to_request(context.cluster()?, current, &change, &id);
     let writers = change.loosenings().iter().flat_map(|loosened| &loosened.written_by);
     let contributors = writers.cloned().chain(caller.principal_and_login()).collect();
     let spec_digest = Digest::of_canonical(&change);
@@ -176,6 +161,30 @@ fn accepts_more_deploys(request: &PublishRequest, current: &ConfigNamespace) -> 
     let before = DeployScopes::from_labels(&current.settings.labels);
     let after = DeployScopes::from_labels(&change.applied_to(&current.settings).labels);
     !before.find_loosenings(&after).is_empty()
+}
+
+/// Links the request `id` from its namespace or cluster so that the next change finds it. The revision stays, since the
+/// settings in force are unchanged.
+fn link_to_request(
+    cluster: &ClusterRecord,
+    namespace: &ConfigNamespace,
+    change: &GovernanceChange,
+    id: &RequestId,
+) -> Option<Change> {
+    match change {
+        GovernanceChange::Settings(_) => Some(Change::PutNamespace(Box::new(ConfigNamespace {
+            governance_request: Some(id.clone()),
+            ..namespace.clone()
+        }))),
+        GovernanceChange::Cluster(_) => Some(Change::PutCluster(ClusterRecord {
+            governance_request: Some(id.clone()),
+            ..cluster.clone()
+        })),
+        GovernanceChange::Entry { .. }
+        | GovernanceChange::Identity(_)
+        | GovernanceChange::StampKey(_)
+        | GovernanceChange::Erasure(_) => None,
+    }
 }
 
 pub(crate) fn pending_outcome_of(request: &PublishRequest) -> Outcome {
