@@ -26,6 +26,7 @@ mod names;
 mod notifications;
 mod oracle;
 mod outbox;
+mod ownership;
 mod permissions;
 mod places;
 mod recovery;
