@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::counting::{Approval, Candidates};
-use super::unreviewed::needs_no_review;
+use super::unreviewed::{authors_needing_review, needs_no_review};
 use super::{Approvals, find_contributor_name, native_candidates};
 use crate::access::{Action, Role};
 use crate::identity::Identity;
@@ -112,6 +112,13 @@ pub fn describe_awaited_admins(
         return None;
     }
     let approvals = count_approvals(request, lineage, identity);
+    let others = authors_needing_review(request, lineage, identity);
+    if let Some(author) = others.first().filter(|_| !approvals.has_all_sides) {
+        return Some(format!(
+            "review cannot turn on with this edit, because {author} wrote part of it and is no root admin. Take the new \
+             admins out of the spec, and then add them again"
+        ));
+    }
     let eligible = eligible_subjects(request, identity);
     let awaited = eligible.difference(&approvals.persons).take(MAX_NAMES);
     let names: Vec<String> = awaited.map(ToString::to_string).collect();
@@ -119,8 +126,14 @@ pub fn describe_awaited_admins(
         0 | 1 => "1 more person",
         _ => "2 people",
     };
+    let changes_logins = *identity_for(request, identity) != identity.without_owner();
+    let caveat = if changes_logins {
+        ". They log in under the identity settings in force, so if they need the new ones, apply those first"
+    } else {
+        ""
+    };
     Some(format!(
-        "review turns on for good once this is approved by {people} out of {}",
+        "review turns on for good once this is approved by {people} out of {}{caveat}",
         names.join(", ")
     ))
 }
