@@ -39,6 +39,13 @@
 {{- end }}
 {{- end }}
 
+{{/* Not empty if the stored cluster has an owner, who may be a successor that the values cannot name as cluster.owner. */}}
+{{- define "confman.isReviewOff" -}}
+{{- range dig "status" "conditions" list (include "confman.storedCluster" . | fromJson) }}
+{{- if and (eq .type "ReviewOff") (eq .status "True") }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* Those of the given usernames that can approve, as JSON. The nodes know more shared logins than these. */}}
 {{- define "confman.people" -}}
 {{- $people := list }}

@@ -9,7 +9,7 @@
 {{- else if $cluster.owner }}
 {{- include "confman.checkOwner" . }}
 {{- $_ := set $cluster.spec "owner" (include "confman.subject" $cluster.owner) }}
-{{- else if lt (include "confman.people" $cluster.admins | fromJsonArray | len) 2 }}
+{{- else if and (lt (include "confman.people" $cluster.admins | fromJsonArray | len) 2) (not (include "confman.isReviewOff" .)) }}
 {{- fail "cluster.admins must name at least two people, as in --set 'cluster.admins={ada,bob}': a single admin can never add another. system:* and kubernetes-admin cannot approve, and do not count. To run a new cluster alone, without review, use --set-literal cluster.owner=NAME" }}
 {{- end }}
 {{- if eq $cluster.namespace .Release.Namespace }}
