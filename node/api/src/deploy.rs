@@ -26,8 +26,10 @@ pub struct DeployRequest {
     pub is_applied: bool,
     /// True if a stage restarts a workload that gets the files over HTTP, or from another `ConfigMap`. The nodes know
     /// the other readers of every stage without `restart`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_other_readers: bool,
+    ///
+    /// An operator of release 0.7 leaves it out. It would take a staged deploy back from the `ConfigMap`, so none is staged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub has_other_readers: Option<bool>,
 }
 
 /// One file of a deploy.

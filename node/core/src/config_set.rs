@@ -69,7 +69,10 @@ pub struct ReportedStatus<'a> {
 }
 
 /// What a write of a `ConfigSet` amounts to.
-#[expect(clippy::large_enum_variant, reason = "there is one for each write, and it is not stored")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "there is one for each write, and it is not stored"
+)]
 pub enum WriteKind {
     /// Nothing relevant changed, so the last edit stays current.
     Unchanged,

@@ -217,7 +217,7 @@ impl Command {
             Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
-            Self::PublishDeploy(deploy) if deploy.has_other_readers => Feature::StagedDeploys.version(),
+            Self::PublishDeploy(deploy) if deploy.has_other_readers.is_some() => Feature::StagedDeploys.version(),
             Self::PublishDeploy(_) | Self::WithdrawDeploy(_) => Feature::Deploys.version(),
             Self::ResetTime(_) => Feature::TimeResets.version(),
             Self::DeleteSchema(_) => Feature::TeamSchemas.version(),

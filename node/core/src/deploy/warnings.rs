@@ -10,7 +10,7 @@ use crate::digest::Digest;
 use crate::effect::{inheriting_descendants, is_protected};
 use crate::identity::Identity;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{ConfigNamespace, effective_workflow, iter_lineage};
+use crate::namespace::{ConfigNamespace, approver_rules, effective_workflow, iter_lineage};
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::reviewers::deploy_floor::{find_floor, is_approved_by};
 use crate::state::StateView;
@@ -92,7 +92,7 @@ fn warning(code: &str, message: String) -> Option<Warning> {
 }
 
 /// Warns of each descendant that blocks the deploys to `path`, or will once review is on: it inherits their keys, is
-/// protected, and requires approval. It reads no keys, so a descendant that overrides all of them is listed too.
+/// protected, and requires approval or has an approver rule. It reads no keys, so a descendant that overrides all of them is listed too.
 pub fn blocked_deploys<V: StateView>(
     view: &V,
     path: &NamespacePath,
@@ -115,7 +115,8 @@ pub fn blocked_deploys<V: StateView>(
         if !is_protected(&lineage, &cluster) {
             continue;
         }
-        let (code, when) = if effective_workflow(iter_lineage(&lineage)).require_approval {
+        let has_own_rule = approver_rules(&lineage).any(|(owner, _)| owner.is_below(path));
+        let (code, when) = if has_own_rule || effective_workflow(iter_lineage(&lineage)).require_approval {
             (Warning::DEPLOYS_BLOCKED, "")
         } else if cluster.identity.owner.is_some() {
             (Warning::DEPLOYS_BLOCKED_BY_REVIEW, "with review on, ")
@@ -139,10 +140,11 @@ pub fn blocked_deploys<V: StateView>(
 
 /// Warns of each `ConfigMap` of the first namespace of `lineage` that accepts deploys without the approval that turning
 /// that on would need today. `load_requests` gives that namespace's requests, and is called only if they matter.
+/// If it cannot give all of them, nothing is known.
 pub fn unapproved_deploys<E>(
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
-    load_requests: impl FnOnce() -> Result<Vec<PublishRequest>, E>,
+    load_requests: impl FnOnce() -> Result<Option<Vec<PublishRequest>>, E>,
 ) -> Result<Vec<Warning>, E> {
     let (Some(own), Some(floor @ [ancestor, ..])) = (lineage.first(), find_floor(lineage)) else {
         return Ok(Vec::new());
@@ -151,8 +153,13 @@ pub fn unapproved_deploys<E>(
     if scopes.0.is_empty() {
         return Ok(Vec::new());
     }
-    let mut approved = load_requests()?;
-    approved.retain(|request| request.state == RequestState::Published && is_approved_by(floor, request, identity));
+    let Some(mut approved) = load_requests()? else {
+        return Ok(Vec::new());
+    };
+    approved.retain(|request| {
+        let has_met_floor = request.requirements.accepts_more_deploys || is_approved_by(floor, request, identity);
+        request.state == RequestState::Published && has_met_floor
+    });
     let mut warnings = Vec::new();
     for (name, scope) in &scopes.0 {
         if !approved.iter().any(|request| grants(request, name, scope)) {

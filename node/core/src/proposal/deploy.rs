@@ -25,8 +25,10 @@ pub struct PublishDeploy {
     /// True if the pods have the values already.
     pub is_applied: bool,
     /// True if a stage restarts a workload that gets the values over HTTP, or from another `ConfigMap`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_other_readers: bool,
+    ///
+    /// An operator of release 0.7 leaves it out. It would take a staged deploy back from the `ConfigMap`, so none is staged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub has_other_readers: Option<bool>,
     pub verdict: Option<Verdict>,
 }
 

@@ -145,7 +145,7 @@ impl Rollout {
         self.withdraw(&self.served(), &HeldState::Queued, index);
     }
 
-    /// Ends a stage that tests only applied deploys. They start again together with a newer change, so that the users of
+    /// Ends a stage that tests only applied deploys. They start again together with a newer deploy, so that the users of
     /// their `ConfigMap`s do not wait for what they have already.
     pub(crate) fn requeue_applied_deploys(&mut self, index: u64) {
         let running = self.running();

@@ -63,7 +63,7 @@ pub(crate) fn deploy(at: &str, name: &str) -> PublishDeploy {
         user: Some("ci/ada\n".to_owned()),
         changes: [(key(name), change)].into(),
         is_applied: false,
-        has_other_readers: false,
+        has_other_readers: None,
         verdict: None,
     }
 }
@@ -192,6 +192,7 @@ fn http_stage() -> Value {
 fn applied_deploy() -> PublishDeploy {
     PublishDeploy {
         is_applied: true,
+        has_other_readers: Some(false),
         ..deploy("/payments", "web¦port")
     }
 }
@@ -206,12 +207,13 @@ fn applied_deploy_is_staged_only_if_the_stages_have_other_readers() {
     let by_key = json!({"name": "api", "readers": ["key:api"]});
     let same_workload = json!({"name": "half", "pods": {"percent": 50}, "health": {"workloads": ["Deployment web"]}});
     for (version, later, has_other_readers, expected) in [
-        (7, vec![http_stage()], false, None),
-        (8, vec![http_stage()], false, Some("web")),
-        (8, vec![by_key], false, Some("web")),
-        (8, vec![], true, Some("web")),
-        (8, vec![], false, None),
-        (8, vec![same_workload], false, None),
+        (7, vec![http_stage()], None, None),
+        (8, vec![http_stage()], None, None),
+        (8, vec![http_stage()], Some(false), Some("web")),
+        (8, vec![by_key], Some(false), Some("web")),
+        (8, vec![], Some(true), Some("web")),
+        (8, vec![], Some(false), None),
+        (8, vec![same_workload], Some(false), None),
     ] {
         let mut world = world_with_stages(version, &later);
         let command = PublishDeploy {
@@ -309,10 +311,24 @@ fn deploys_that_no_admin_of_the_floor_approved_are_named() {
         );
         let world = run_at(7, "floor", &text).expect("version 7 has no floor");
         let ids = (1..world.next_position().index).map(|index| format!("pr-{index}"));
-        let load_requests = || Ok::<_, Infallible>(ids.filter_map(|id| world.request(&id)).collect());
+        let load_requests = || Ok::<_, Infallible>(Some(ids.filter_map(|id| world.request(&id)).collect()));
         let lineage = lineage(&world.state, &path("/shop/live"));
         let Ok(warnings) = unapproved_deploys(&lineage, &world.cluster().identity, load_requests);
         assert_eq!(warnings.len(), usize::from(is_named), "{approver}");
         assert!(warnings.iter().all(|it| it.message.contains("an admin of /;")));
     }
+}
+
+#[test]
+fn child_with_only_an_approver_rule_is_announced() {
+    let text = r#"operator initialises c1 admins=ada owner=ada
+        ada declares /pay as=pay accepts-deploys called=g; leader triggers g => Published *
+        ada makes /pay/api min=1; ada patches /pay/api workflow={"requireApproval":false,"minApprovers":0} called=h
+        leader triggers h; ada patches /pay/api workflow.approvers=[{"keys":["*"],"subjects":["user:ada"]}]"#;
+    let mut world = run_to_world("rule", text).expect("the owner governs");
+    assert_eq!(
+        blocked(&world, Audience::KubernetesNamespace)[0].code,
+        Warning::DEPLOYS_BLOCKED
+    );
+    assert_eq!(publish(&mut world, deploy("/pay", "web¦port")), "ApprovalRequired");
 }

@@ -190,7 +190,7 @@ fn deploy_commands(undo: &UndoWrite) -> [(&'static str, Command); 2] {
         user: Some("ada".to_owned()),
         changes: [(undo.key.clone(), change)].into(),
         is_applied: true,
-        has_other_readers: false,
+        has_other_readers: None,
         verdict: None,
     };
     let withdraw = WithdrawDeploy {

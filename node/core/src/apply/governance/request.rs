@@ -23,6 +23,7 @@ use crate::publish_request::{
     GovernanceChange, PublishRequest, RequestState, Requirements, SettingsScope, Subject, Terms,
 };
 use crate::reviewers::new_admins;
+use crate::reviewers::unreviewed::needs_no_review;
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
@@ -141,6 +142,9 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     let is_optional = !turns_review_on || options.is_immediate;
     if is_optional && request.may_skip_review(lineage, effect.as_ref(), context.cluster()?) {
         request.skip_review();
+    } else if turns_review_on && needs_no_review(&request, lineage, identity) {
+        // Its other authors could have made it alone, so their approval is as good a proof as anyone's.
+        request.contributors = caller.principal_and_login();
     }
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &current.path);

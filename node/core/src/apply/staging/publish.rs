@@ -27,8 +27,7 @@ pub(super) struct Publish<'a> {
     /// For each key, the log index of the temporary change that has the same value, if any.
     repeats: BTreeSet<Option<u64>>,
     validated: Option<&'a ValidatedViews>,
-    /// Set for a deploy that the users of its `ConfigMap` have already.
-    applied: Option<&'a PublishDeploy>,
+    deploy: Option<&'a PublishDeploy>,
 }
 
 /// How a change concerns the readers of one rollout.
@@ -57,10 +56,10 @@ impl<'a> Publish<'a> {
             unshielded_keys: BTreeSet::new(),
             repeats: BTreeSet::new(),
             validated: command.verdict().and_then(|verdict| verdict.views.as_deref()),
-            applied: None,
+            deploy: None,
         };
         if let Command::PublishDeploy(deploy) = command {
-            publish.applied = deploy.is_applied.then_some(deploy);
+            publish.deploy = Some(deploy);
         }
         for row in rows {
             if let Change::PutVersion(version) = row {
@@ -161,8 +160,11 @@ impl<'a> Publish<'a> {
             }
             return Ok(());
         }
-        if let Some(deploy) = self.applied.filter(|_| !owner.path.is_below(&change.namespace)) {
-            if !context.has(Feature::StagedDeploys) || !stages_other_readers(owner, rollout, deploy) {
+        if let Some(deploy) = self
+            .deploy
+            .filter(|deploy| deploy.is_applied && !owner.path.is_below(&change.namespace))
+        {
+            if !stages_other_readers(owner, rollout, deploy) {
                 return accept_at_once(context, history, rollout, &change);
             }
             change.deployed_to = Some(deploy.config_map.clone());
@@ -184,7 +186,7 @@ impl<'a> Publish<'a> {
                 return Ok(());
             }
         }
-        if !change.is_urgent && change.namespace == owner.path {
+        if self.deploy.is_some() && change.namespace == owner.path {
             rollout.requeue_applied_deploys(index);
         }
         rollout.enqueue(change);
@@ -286,12 +288,15 @@ impl<'a> Publish<'a> {
 
 /// Whether the rollout of `owner` has stages for readers of the applied `deploy` that do not use its `ConfigMap`.
 fn stages_other_readers(owner: &ConfigNamespace, rollout: &Rollout, deploy: &PublishDeploy) -> bool {
+    let Some(has_other_readers) = deploy.has_other_readers else {
+        return false;
+    };
     if owner.path != deploy.namespace || rollout.scope == RolloutScope::Watch {
         return false;
     }
     // It was validated together with the earlier deploys, so no reader may get it ahead of them unchecked.
     let follows_deploy = rollout.unfinished().any(|change| change.deployed_to.is_some());
-    deploy.has_other_readers || follows_deploy || owner.rollout_plan().is_some_and(|plan| plan.stages_http_readers())
+    has_other_readers || follows_deploy || owner.rollout_plan().is_some_and(|plan| plan.stages_http_readers())
 }
 
 fn accept_at_once<V: StateView>(

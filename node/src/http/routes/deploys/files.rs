@@ -40,7 +40,10 @@ impl Plan {
                 user: request.user.clone(),
                 changes: BTreeMap::new(),
                 is_applied: request.is_applied,
-                has_other_readers: request.has_other_readers && view.has(Feature::StagedDeploys)?,
+                has_other_readers: view
+                    .has(Feature::StagedDeploys)?
+                    .then_some(request.has_other_readers)
+                    .flatten(),
                 verdict: None,
             },
             obstacle: None,

@@ -113,7 +113,7 @@ pub(super) fn on_read(
     warnings.extend(readable_blocked_deploys(view, caller, &namespace.path)?);
     if let Some(cluster) = view.cluster()? {
         let lineage = lineage(view.namespaces(), &namespace.path);
-        let load_requests = || recent_settings_requests(view, &namespace.path);
+        let load_requests = || settings_requests(view, &namespace.path);
         warnings.extend(unapproved_deploys(&lineage, &cluster.identity, load_requests)?);
     }
     Ok(warnings)
@@ -130,8 +130,8 @@ fn readable_blocked_deploys(
     Ok(warnings)
 }
 
-/// The requests for the settings of `path`, among as many of the newest requests as one page of a listing scans.
-fn recent_settings_requests(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Vec<PublishRequest>, ReadError> {
+/// The requests for the settings of `path`, unless its subtree has more than one page of a listing scans.
+fn settings_requests(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Option<Vec<PublishRequest>>, ReadError> {
     let range = RequestRange {
         below: path,
         only_open: false,
@@ -145,7 +145,7 @@ fn recent_settings_requests(view: &SnapshotView<'_>, path: &NamespacePath) -> Re
     let page = view.list_requests_in_subtree(range, limit, &mut budget, |request| {
         (request.namespace == *path && request.settings_change().is_some()).then_some(request)
     })?;
-    Ok(page.items)
+    Ok(page.next.is_none().then_some(page.items))
 }
 
 fn shared_folders(

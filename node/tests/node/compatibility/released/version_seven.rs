@@ -90,7 +90,7 @@ async fn deploy(cluster: &Cluster, id: &str, before: Option<&str>, after: &str) 
         user: Some("ada".to_owned()),
         files: [("mode".to_owned(), file)].into(),
         is_applied: id == APPLIED_DEPLOY,
-        has_other_readers: false,
+        has_other_readers: None,
     };
     let verdict = cluster.operator_client(0).publish_deploy(&request).await;
     assert_eq!(verdict.expect("a verdict"), DeployVerdict::Accepted);

@@ -61,7 +61,7 @@ fn deploy(site: &Site, id: u8, files: &[(&str, Option<&str>, &str)]) -> DeployRe
         user: Some("ada".to_owned()),
         files: files.collect(),
         is_applied: false,
-        has_other_readers: false,
+        has_other_readers: Some(false),
     }
 }
 
@@ -513,6 +513,8 @@ async fn applied_deploy_reaches_http_readers_through_their_stage() {
     assert_eq!(read_over_http(&site).await, ["old", "old"]);
     let refusal = finish_rollout(&site).await.expect_err("the stage is manual");
     assert!(refusal.contains("waits for a reviewer"), "{refusal}");
+    assert_eq!(read_over_http(&site).await, ["new", "old"]);
+    site.publish(REGION, json!({"unrelated": "value"})).await;
     assert_eq!(read_over_http(&site).await, ["new", "old"]);
 
     let cause = "the reader crashes".to_owned();

@@ -105,13 +105,17 @@ fn revoke_root_admins<V: StateView>(
     desired: &ClusterGovernance,
 ) -> Result<Arc<ConfigNamespace>, Rejection> {
     let cluster = context.cluster()?;
-    if cluster.identity.owner.is_some() {
-        // The request is published only if its requester is still an admin.
+    let has_owner = cluster.identity.owner.is_some();
+    if has_owner && !cluster.has(Feature::ProvenAdmins) {
         return Ok(Arc::clone(root));
     }
     let before = ClusterGovernance::in_force(cluster, root);
     let mut after = before.clone();
     for admin in before.root_admins.difference(&desired.root_admins) {
+        // The owner stays until review is on, and the request needs its requester's role.
+        if has_owner && (cluster.identity.is_owner(admin) || caller.actor.subjects().any(|subject| subject == admin)) {
+            continue;
+        }
         after.root_admins.remove(admin);
         if rules::root_admins_loosening(cluster, &before.root_admins, &after.root_admins).is_some() {
             after.root_admins.insert(admin.clone());
