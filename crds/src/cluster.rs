@@ -189,8 +189,8 @@ pub struct ConfmanClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub backup: Option<Backup>,
-    /// Bootstraps this cluster from a backup of another. `rootAdmins`, `defaults` and `identity` come from the backup,
-    /// and open requests are withdrawn. Immutable after bootstrap.
+    /// Bootstraps this cluster from a backup of another. Governance comes from the backup, without the root admins and
+    /// logins that this spec omits. Open requests are withdrawn. Immutable after bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub restore_from: Option<RestoreFrom>,

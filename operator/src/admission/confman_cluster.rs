@@ -55,7 +55,7 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
     let status = old.status.as_ref();
     let write = GovernanceWrite {
         new: &new.metadata,
-        stored: Some((&old, status.and_then(|it| it.observed_generation))),
+        stored: (!is_owned_and_in_force(&old)).then_some((&old, status.and_then(|it| it.observed_generation))),
         old: Some(&old.metadata),
         active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
         // Filter the user's groups by the new patterns. With the old ones, a user in too many groups could never write
@@ -70,6 +70,16 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
     validate("spec", &new.spec)?;
     check_owner_is_not_left_alone(&old, &new)?;
     governance::stamp_governance(admission, request, write).await
+}
+
+/// Whether review is off, and the operator has found the spec to equal the governance in force. It then holds nobody's
+/// edit, even if its stamp was never applied, as after a revert.
+fn is_owned_and_in_force(cluster: &ConfmanCluster) -> bool {
+    let found = cluster.status.as_ref().map_or(&[][..], |status| &status.conditions);
+    let review_off = conditions::find(found, REVIEW_OFF, "True");
+    let obstacles = ["GovernancePending", "GovernanceDiffers", "Stalled"];
+    review_off.is_some_and(|it| it.observed_generation == cluster.metadata.generation)
+        && !obstacles.iter().any(|type_| conditions::is_true(found, type_))
 }
 
 /// Refuses a return to the spec from before review was on, as by `helm rollback`. Review would stay on, with nobody to

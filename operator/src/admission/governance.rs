@@ -85,6 +85,10 @@ where
     Ok(patch_stamp_annotation(write.new, &stamp_to_annotation(&stamp)))
 }
 
+const fn names_carried_edits(cluster: &TargetCluster) -> bool {
+    cluster.is_review_off && cluster.version >= UNREVIEWED_AUTHORS_VERSION
+}
+
 /// While review is off, returns the digest of the stored stamp if `write` carries along an edit by someone else that is not
 /// in force. The new stamp names that one, and the nodes accept it only if they know who wrote what. Renewing the stamp
 /// takes the whole spec over instead.
@@ -93,9 +97,7 @@ fn find_carried_edit<K: Resource>(
     active_stamp: Option<Digest>,
     username: &str,
 ) -> Option<Digest> {
-    let applies = write.cluster.is_review_off
-        && write.cluster.version >= UNREVIEWED_AUTHORS_VERSION
-        && get_stamp_annotation(write.new) != Some(RESTAMP_VALUE);
+    let applies = names_carried_edits(&write.cluster) && get_stamp_annotation(write.new) != Some(RESTAMP_VALUE);
     let (object, _) = write.stored.filter(|_| applies)?;
     let stored = translate::mac::parse_governance_stamp(object.meta().annotations.as_ref()?)?;
     // The user's own last edit may itself carry one.
@@ -146,6 +148,7 @@ fn stamp_annotation_pointer() -> String {
 }
 
 /// Whether the stamp in `text` covers this cluster and these fields, and is the active stamp or its direct successor.
+/// One that may name a carried edit instead need not follow the active one.
 fn is_stamp_reusable<K>(text: &str, write: &GovernanceWrite<'_, K>, active_stamp: Option<Digest>) -> bool {
     let Ok(signed) = serde_json::from_str::<Signed<GovernanceStatement>>(text) else {
         return false;
@@ -153,7 +156,7 @@ fn is_stamp_reusable<K>(text: &str, write: &GovernanceWrite<'_, K>, active_stamp
     let follows =
         active_stamp == Some(translate::mac::signed_digest(&signed)) || active_stamp == signed.statement.previous;
     let covers_fields = signed.statement.governance_digest == write.digest;
-    signed.statement.cluster_id == write.cluster.id && covers_fields && follows
+    signed.statement.cluster_id == write.cluster.id && covers_fields && (follows || names_carried_edits(&write.cluster))
 }
 
 /// The governance digest in the object's stamp, if it has one.

@@ -67,8 +67,8 @@ pub(super) fn describe_new_admins<K: Resource<DynamicType = ()>>(
 ) -> Option<String> {
     let awaited = pending.awaited_admins.as_ref()?;
     Some(format!(
-        "{awaited}. To approve publish request {}, digest {}: {}. Until then review is off, and the owner can correct the \
-         names",
+        "{awaited}. To approve publish request {}, digest {}: {}. Until then review is off, the owner can correct the \
+         names, and other edits of this object's governance wait too",
         pending.request_id,
         pending.digest,
         approve_hint(object)

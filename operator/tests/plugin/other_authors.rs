@@ -1,7 +1,8 @@
 //! While review is off, the owner's edit does not publish what someone else left in the same object.
 
-use confman_crds::{ConfigNamespace, ConfigSet, GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE};
-use confman_operator_testing::api::ApiExt as _;
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE};
+use confman_operator_testing::api::{ApiExt as _, has_condition};
+use confman_operator_testing::wait::{ensure, eventually};
 use serde_json::{Value, json};
 
 use crate::enable_review::start_owned_shop;
@@ -76,4 +77,28 @@ async fn unreviewed_standby_change_is_listed_with_the_command_that_dismisses_it(
     let dismiss = format!("dismiss {arguments}");
     as_owner(terminal, &dismiss, 0, &["DisarmsStandby", "PendingReview"]);
     as_owner(terminal, "whoami --as user:platform", 0, &["No unreviewed requests"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reverted_edit_of_the_cluster_does_not_stop_the_owner() {
+    let cluster = start_owned_shop().await;
+    let without_role = cluster.world.api::<ConfmanCluster>("admin").await;
+    for (admins, stalled) in [(json!(["user:eve", "user:mia"]), true), (json!([]), false)] {
+        let edit = json!({"spec": {"rootAdmins": admins}});
+        without_role.merge("demo", &edit).await.expect("Kubernetes allows it");
+        eventually("the operator has judged the edit", async || {
+            let object = without_role.must_get("demo").await;
+            let status = object.status.unwrap_or_default();
+            let is_current = status.observed_generation == object.metadata.generation;
+            let is_stalled = has_condition(&status.conditions, "Stalled", "True");
+            ensure(is_current && is_stalled == stalled, status.conditions)
+        })
+        .await;
+    }
+    as_owner(
+        &cluster.terminal(),
+        "enable-review --admins dan",
+        0,
+        &["out of user:dan"],
+    );
 }

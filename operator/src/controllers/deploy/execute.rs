@@ -104,7 +104,7 @@ async fn ask_nodes(
         }
         NodeRequest::Record(unrecorded) => {
             let mut request = unrecorded.into_request(owner.path.clone(), name);
-            request.has_other_readers = has_other_readers(owner.object, owner.workloads, &request);
+            request.has_other_readers = Some(has_other_readers(owner.object, owner.workloads, &request));
             let obstacle = publish(nodes, &request).await?;
             deploys.on(obstacle.map_or(Event::Recorded, Event::RecordDelayed));
         }

@@ -246,7 +246,7 @@ impl Record {
             user: self.user,
             files: self.files,
             is_applied: true,
-            has_other_readers: false,
+            has_other_readers: None,
         }
     }
 }
@@ -466,7 +466,7 @@ impl Deploys {
             user: deploy.user.clone(),
             files: self.to_deployed(&edit),
             is_applied: false,
-            has_other_readers: false,
+            has_other_readers: None,
         }
     }
 

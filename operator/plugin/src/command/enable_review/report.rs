@@ -14,7 +14,7 @@ use crate::text::{comma_separated, sanitize};
 pub(super) fn render_plan(desired: &ConfmanCluster, teams: &BTreeSet<String>, is_immediate: bool) -> String {
     let (home, name) = (desired.namespace().unwrap_or_default(), desired.name_any());
     let risk = if is_immediate {
-        "With --yes, nobody proves that they can approve. If a name is wrong, nothing can be published until \
+        "Review turns on at once, before anyone has proved that they can approve. If a name is wrong, nothing can be published until \
          `confman-node recover-admins` has run its three days."
     } else {
         "Until the new admins approve, review stays off, and running this again corrects the names."

@@ -94,7 +94,7 @@ impl Confman {
                 user: None,
                 files: files.iter().map(to_deployed).collect(),
                 is_applied: true,
-                has_other_readers: false,
+                has_other_readers: None,
             });
             assert_eq!(verdict, confman_api::deploy::DeployVerdict::Accepted);
         }
@@ -216,7 +216,7 @@ impl Confman {
                     user: None,
                     files: [(file, DeployedFile { before, content: None })].into(),
                     is_applied: true,
-                    has_other_readers: false,
+                    has_other_readers: None,
                 });
             }
             for (file, text) in files.into_iter().flatten() {
