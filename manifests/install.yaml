@@ -1048,7 +1048,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-                  `Delivered`, `Drifted`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Delivered`, `Drifted`, `DeploysBlocked`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1176,6 +1176,13 @@ spec:
                     description: The user who submitted the change.
                     maxLength: 600
                     type: string
+                  unmetRules:
+                    description: The approvals that only certain people can give, such as `1 approval from user:ada for acceptDeploys`.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 64
+                    type: array
                 required:
                 - digest
                 - loosens
@@ -3235,6 +3242,15 @@ spec:
                     description: '`spec.reason` at the time of the edit.'
                     nullable: true
                     type: string
+                  replaced:
+                    additionalProperties:
+                      additionalProperties:
+                        type: string
+                      type: object
+                    description: |-
+                      For each author of unpublished edits, the digests of the values that they replaced, by key. An author stops being a
+                      contributor once those values are back.
+                    type: object
                   requestedBy:
                     description: The user who made the edit, as the API server authenticated them.
                     properties:
@@ -4575,8 +4591,8 @@ spec:
                 type: object
               owner:
                 description: |-
-                  A root admin, as `user:NAME`, who runs a new cluster alone. Review is off until the root admins are two people;
-                  the condition `ReviewOff` shows it. After bootstrap, the field can only be removed.
+                  A root admin, as `user:NAME`, who runs a new cluster alone. Review is off until two people are root admins and have
+                  approved that; the condition `ReviewOff` shows it. After bootstrap, the field can only be removed.
                 maxLength: 320
                 nullable: true
                 pattern: ^user:.+$
@@ -5446,8 +5462,8 @@ spec:
                 type: object
               restoreFrom:
                 description: |-
-                  Bootstraps this cluster from a backup of another. `rootAdmins`, `defaults` and `identity` come from the backup,
-                  and open requests are withdrawn. Immutable after bootstrap.
+                  Bootstraps this cluster from a backup of another. Governance comes from the backup, without the root admins and
+                  logins that this spec omits. Open requests are withdrawn. Immutable after bootstrap.
                 nullable: true
                 properties:
                   atIndex:
@@ -5794,6 +5810,13 @@ spec:
                     description: The user who submitted the change.
                     maxLength: 600
                     type: string
+                  unmetRules:
+                    description: The approvals that only certain people can give, such as `1 approval from user:ada for acceptDeploys`.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 64
+                    type: array
                 required:
                 - digest
                 - loosens
@@ -8093,7 +8116,7 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 10
-  # Only warns, so a cluster can be created before admission runs.
+  # Fails open, so a cluster can be created before admission runs. The nodes check its owner too.
   - name: cluster-warnings.confman.io
     admissionReviewVersions: [v1]
     clientConfig: *service

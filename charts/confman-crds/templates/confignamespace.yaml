@@ -1035,7 +1035,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-                  `Delivered`, `Drifted`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Delivered`, `Drifted`, `DeploysBlocked`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1163,6 +1163,13 @@ spec:
                     description: The user who submitted the change.
                     maxLength: 600
                     type: string
+                  unmetRules:
+                    description: The approvals that only certain people can give, such as `1 approval from user:ada for acceptDeploys`.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 64
+                    type: array
                 required:
                 - digest
                 - loosens

@@ -99,6 +99,15 @@ spec:
                     description: '`spec.reason` at the time of the edit.'
                     nullable: true
                     type: string
+                  replaced:
+                    additionalProperties:
+                      additionalProperties:
+                        type: string
+                      type: object
+                    description: |-
+                      For each author of unpublished edits, the digests of the values that they replaced, by key. An author stops being a
+                      contributor once those values are back.
+                    type: object
                   requestedBy:
                     description: The user who made the edit, as the API server authenticated them.
                     properties:

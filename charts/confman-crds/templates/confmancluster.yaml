@@ -946,8 +946,8 @@ spec:
                 type: object
               owner:
                 description: |-
-                  A root admin, as `user:NAME`, who runs a new cluster alone. Review is off until the root admins are two people;
-                  the condition `ReviewOff` shows it. After bootstrap, the field can only be removed.
+                  A root admin, as `user:NAME`, who runs a new cluster alone. Review is off until two people are root admins and have
+                  approved that; the condition `ReviewOff` shows it. After bootstrap, the field can only be removed.
                 maxLength: 320
                 nullable: true
                 pattern: ^user:.+$
@@ -1817,8 +1817,8 @@ spec:
                 type: object
               restoreFrom:
                 description: |-
-                  Bootstraps this cluster from a backup of another. `rootAdmins`, `defaults` and `identity` come from the backup,
-                  and open requests are withdrawn. Immutable after bootstrap.
+                  Bootstraps this cluster from a backup of another. Governance comes from the backup, without the root admins and
+                  logins that this spec omits. Open requests are withdrawn. Immutable after bootstrap.
                 nullable: true
                 properties:
                   atIndex:
@@ -2165,6 +2165,13 @@ spec:
                     description: The user who submitted the change.
                     maxLength: 600
                     type: string
+                  unmetRules:
+                    description: The approvals that only certain people can give, such as `1 approval from user:ada for acceptDeploys`.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 64
+                    type: array
                 required:
                 - digest
                 - loosens
