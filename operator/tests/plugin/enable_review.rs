@@ -144,7 +144,7 @@ async fn misspelt_admin_is_corrected_and_review_turns_on_with_the_approval() {
         0,
         &["Review is still off", awaited],
     );
-    as_owner(terminal, "status", 0, &[awaited, "approve cluster/demo"]);
+    as_owner(terminal, "status", 0, &[awaited, "approve confmancluster/demo"]);
     as_owner(terminal, "submit shop/limit 1", 0, &["published as version 1"]);
 
     as_owner(terminal, "enable-review --admins dan", 0, &["out of user:dan."]);

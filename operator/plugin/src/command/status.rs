@@ -210,10 +210,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
         parts.push(cluster_table(&cluster.object));
         parts.push(node_table(cluster));
         parts.extend(cluster.nodes.as_ref().and_then(time_warning));
-        parts.extend(match ownership::awaited_approval(&cluster.object) {
-            Some(awaited) => Some(sanitize(&format!("Review is still off: {awaited}.\n"))),
-            None => ownership::owner(&cluster.object).map(ownership::render_notice),
-        });
+        parts.extend(ownership::owner(&cluster.object).map(ownership::render_notice));
     }
     if !status.namespaces.is_empty() {
         parts.push(namespace_table(&status.namespaces));

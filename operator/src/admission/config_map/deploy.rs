@@ -249,8 +249,8 @@ fn describe_new_credentials(stored: &ConfigMap, deployed: &ConfigMap) -> Option<
     let keys = adoption::find_new_credentials(stored, deployed);
     (!keys.is_empty()).then(|| {
         format!(
-            "In {} of ConfigMap {}, this deploy seems to add a credential in plain text, which Confman's viewers can read \
-             and its history keeps. Move it to a Secret, and rotate it",
+            "In {} of ConfigMap {}, this deploy seems to add a credential in plain text, which Confman's viewers can \
+             read and its history keeps. Move it to a Secret, and rotate it",
             list_keys(&keys),
             stored.name_any()
         )

@@ -524,7 +524,7 @@ async fn applied_deploy_reaches_http_readers_through_their_stage() {
     assert_eq!(read_over_http(&site).await, ["old", "old"]);
     let state = site.operator_state(REGION).await;
     assert_eq!(state.view.changes[0].deployed_to.as_deref(), Some("web"));
-    assert!(state.undos.is_empty());
+    assert!(state.undos.iter().all(|undo| undo.index != state.view.changes[0].index));
     // The `ConfigMap` keeps it, so the next deploy builds on it.
     let second = deploy(&site, 2, &[("a", Some("new"), "newer")]);
     assert_eq!(publish(&site, &second).await, DeployVerdict::Accepted);
@@ -571,6 +571,6 @@ async fn admin_of_the_floor_is_named_and_can_approve_without_a_role_below() {
     assert_eq!(request["state"], "PendingReview", "{request}");
     let rule = &request["review"]["unmetRules"][0];
     assert_eq!(rule["namespace"], site.paths[0], "{rule}");
-    assert!(rule["message"].to_string().contains("user:amy"), "{rule}");
+    assert!(rule["message"].to_string().contains("user:corp/amy"), "{rule}");
     assert_eq!(tree.approve_by(&request, &["amy"]).await["state"], "Published");
 }

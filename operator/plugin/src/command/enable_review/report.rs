@@ -57,8 +57,9 @@ pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace
     );
     if cluster.spec.owner.is_some() {
         parts.push(format!(
-            "Once review is on, keep a deployer from setting the list back, and a restore from turning review off. Commit \
-             this beside cluster.owner in the Helm values (without Helm, commit spec.rootAdmins):\n  cluster:\n    {}\n",
+            "Once review is on, keep a deployer from setting the list back, and a restore from turning review off. \
+             Commit this beside cluster.owner in the Helm values (without Helm, commit spec.rootAdmins):\n  \
+             cluster:\n    {}\n",
             helm_value(&cluster.spec.root_admins)
         ));
     }
