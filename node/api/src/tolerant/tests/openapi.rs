@@ -263,7 +263,7 @@ fn string(schema: &Value, owner: &str, member: &str) -> Value {
         "url" => "https://example.com/a",
         "inheritedBy" | "inheritsFrom" | "namespace" | "namespaces" | "path" => "/a",
         "revisedBy" => "pr-1",
-        "approver" | "clusterOwner" => "user:bob",
+        "approver" | "authorsNeedingReview" | "clusterOwner" => "user:bob",
         "actor" | "admin" | "approvalsCounted" | "approvers" | "author" | "by" | "contributors" | "editor"
         | "eligibleApprovers" | "groups" | "login" | "principal" | "publisher" | "readers" | "subjects" | "viewer" => {
             "user:ada"
