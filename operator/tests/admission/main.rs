@@ -5,6 +5,7 @@ mod access_review;
 mod adopted;
 mod attacks;
 mod bad_input;
+mod bench_approval;
 mod bench_cost;
 mod bench_fanout;
 mod clusters;

@@ -23,7 +23,7 @@ use tempfile::TempDir;
 /// As many writes as the operator has in flight for one publish.
 pub(super) const CONCURRENCY: usize = 16;
 pub(crate) const OPERATOR: &str = "system:serviceaccount:confman-system:confman-operator";
-const API_KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
+pub(crate) const API_KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 const NODES: u8 = 3;
 
 pub(crate) struct Installation {
@@ -75,7 +75,7 @@ impl Login {
     }
 }
 
-async fn post(client: &Client, path: &str, object: &Value) -> String {
+pub(crate) async fn post(client: &Client, path: &str, object: &Value) -> String {
     let request = Request::post(path).header("content-type", "application/json");
     let request = request.body(object.to_string().into_bytes()).expect("a request");
     client.request_text(request).await.expect("it is created")
@@ -182,7 +182,7 @@ impl Installation {
     }
 
     /// Submits a request named `value` that sets `colour` to `value`, and returns its digest.
-    pub(super) async fn submit(&self, namespace: &str, value: &str) -> String {
+    pub(crate) async fn submit(&self, namespace: &str, value: &str) -> String {
         let request = json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest", "metadata": {"name": value},
             "spec": {"namespaceRef": {"name": namespace}, "key": "colour", "operation": "Put", "text": value}});
         self.requester.must_create(request).await;
@@ -211,8 +211,14 @@ impl Installation {
         .await;
     }
 
+    /// Returns a client for the public port of each node.
+    pub(crate) fn node_clients(&self) -> Vec<Client> {
+        let urls = (0..NODES).map(|ordinal| self.nodes.http_url(ordinal));
+        urls.map(|url| plain_client(&url)).collect()
+    }
+
     /// Returns the metrics of the API server, the operator, admission and every node as one text.
-    pub(super) async fn read_metrics(&self) -> String {
+    pub(crate) async fn read_metrics(&self) -> String {
         let mut texts = Vec::new();
         for client in [&self.admin, &self.operator_metrics, &self.admission_metrics] {
             texts.push(scrape(client).await);
