@@ -125,9 +125,10 @@ fn readable_blocked_deploys(
     path: &NamespacePath,
 ) -> Result<Vec<Warning>, ReadError> {
     let may_read = |other: &NamespacePath| is_allowed(view.namespaces(), caller, Action::ReadPublished, other);
-    let mut warnings = blocked_deploys(view, path, Audience::Caller(&may_read))?;
-    warnings.retain(|_| may_read(path));
-    Ok(warnings)
+    if !may_read(path) {
+        return Ok(Vec::new());
+    }
+    blocked_deploys(view, path, Audience::Caller(&may_read))
 }
 
 /// The requests for the settings of `path`, unless its subtree has more than one page of a listing scans.
