@@ -13,7 +13,6 @@ use crate::ids::{ConfigKey, Timestamp};
 use crate::namespace::{ConfigNamespace, SettingsField};
 use crate::obstacles::authorized_subjects;
 use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequestState, RequiredRule, Subject};
-use crate::reviewers::unreviewed::needs_no_review;
 use crate::reviewers::{could_lift_freeze, is_submitted_by_machine};
 use crate::state::StateView;
 
@@ -122,12 +121,12 @@ impl PublishRequest {
     /// Returns whether the rules ask for no review of this new request. Its `effect` must be recorded already.
     pub(crate) fn may_skip_review(
         &self,
-        lineage: &[Arc<ConfigNamespace>],
+        are_authors_exempt: bool,
         effect: Option<&Effect>,
         cluster: &ClusterRecord,
     ) -> bool {
         self.state == RequestState::PendingReview
-            && needs_no_review(self, lineage, &cluster.identity)
+            && are_authors_exempt
             && effect.is_none_or(|effect| effect.required_approvals(cluster) == 0)
     }
 

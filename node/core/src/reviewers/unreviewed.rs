@@ -47,15 +47,19 @@ impl PublishRequest {
     /// Records who else must be able to make this new change alone, if its requester is. The nodes know an author's
     /// groups only from the `earlier` revision, and do not rely on those of one that needed a review: that is how a
     /// dismissal lasts.
-    pub(crate) fn record_co_authors(
+    ///
+    /// Returns whether all of them are able to, as [`needs_no_review`] does from then on.
+    #[must_use]
+    pub(crate) fn record_and_check_authors(
         &mut self,
         earlier: Option<&Self>,
         lineage: &[Arc<ConfigNamespace>],
         cluster: &ClusterRecord,
-    ) {
+    ) -> bool {
         let identity = &cluster.identity;
-        if !cluster.has(Feature::UnreviewedAuthors) || !needs_no_review(self, lineage, identity) {
-            return;
+        let is_requester_exempt = needs_no_review(self, lineage, identity);
+        if !is_requester_exempt || !cluster.has(Feature::UnreviewedAuthors) {
+            return is_requester_exempt;
         }
         let earlier = earlier.filter(|it| it.is_unreviewed());
         let mut co_authors = BTreeMap::new();
@@ -64,6 +68,7 @@ impl PublishRequest {
             co_authors.insert(name.clone(), groups.cloned().unwrap_or_default());
         }
         self.requirements.co_authors = co_authors;
+        authors_needing_review(self, lineage, identity).is_empty()
     }
 
     fn groups_of(&self, author: &Principal) -> Option<&BTreeSet<Principal>> {

@@ -23,7 +23,6 @@ use crate::publish_request::{
     GovernanceChange, PublishRequest, RequestState, Requirements, SettingsScope, Subject, Terms,
 };
 use crate::reviewers::new_admins;
-use crate::reviewers::unreviewed::needs_no_review;
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
@@ -138,11 +137,11 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
     }
-    request.record_co_authors(None, lineage, context.cluster()?);
+    let are_authors_exempt = request.record_and_check_authors(None, lineage, context.cluster()?);
     let is_optional = !turns_review_on || options.is_immediate;
-    if is_optional && request.may_skip_review(lineage, effect.as_ref(), context.cluster()?) {
+    if is_optional && request.may_skip_review(are_authors_exempt, effect.as_ref(), context.cluster()?) {
         request.skip_review();
-    } else if turns_review_on && needs_no_review(&request, lineage, identity) {
+    } else if turns_review_on && are_authors_exempt {
         // Its other authors could have made it alone, so their approval is as good a proof as anyone's.
         request.contributors = caller.principal_and_login();
     }

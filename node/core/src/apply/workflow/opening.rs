@@ -135,9 +135,9 @@ pub(crate) fn open_request<V: StateView>(
         check_rule_count(&request)?;
     }
     let cluster = context.cluster()?;
-    request.record_co_authors(earlier.as_ref(), lineage, cluster);
+    let are_authors_exempt = request.record_and_check_authors(earlier.as_ref(), lineage, cluster);
     let restored = restored.filter(|_| request.co_authors(&cluster.identity).next().is_none());
-    let may_skip_review = restored.is_some() || request.may_skip_review(lineage, effect.as_ref(), cluster);
+    let may_skip_review = restored.is_some() || request.may_skip_review(are_authors_exempt, effect.as_ref(), cluster);
     if may_skip_review && !context.has_inactive_key(&request)? && !displaces_activation(context, &request, lineage)? {
         if let Some(version) = restored {
             request.requirements.restored_approvals = Some(version.approvers.len());
