@@ -45,8 +45,10 @@ impl Rollout {
             included.extend([&changes | &activations, changes]);
         }
         let deploys = self.applied_deploys();
-        let of_config_maps: Vec<_> = included.iter().map(|changes| changes | &deploys).collect();
-        included.extend(of_config_maps);
+        if !deploys.is_empty() {
+            let of_config_maps: Vec<_> = included.iter().map(|changes| changes | &deploys).collect();
+            included.extend(of_config_maps);
+        }
         let others = |included: BTreeSet<u64>| {
             self.entries()
                 .filter(|change| !included.contains(&change.index))
