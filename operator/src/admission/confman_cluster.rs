@@ -2,7 +2,6 @@
 //! initial governance needs no stamp, because the object's creator holds the bootstrap token.
 
 use confman_api::ids::NamespacePath;
-use confman_api::ownership::are_two_people;
 use confman_crds::{ConfmanCluster, REVIEW_OFF};
 use kube::core::PartialObjectMeta;
 use kube::core::admission::Operation;
@@ -87,13 +86,9 @@ fn is_owned_and_in_force(cluster: &ConfmanCluster) -> bool {
 fn check_owner_is_not_left_alone(old: &ConfmanCluster, new: &ConfmanCluster) -> Result<(), Denial> {
     let bootstrapped = old.status.as_ref().filter(|status| status.cluster_id.is_some());
     let is_review_on = bootstrapped.is_some_and(|status| !conditions::is_true(&status.conditions, REVIEW_OFF));
-    let has_two_people = |cluster: &ConfmanCluster| {
-        translate::cluster_governance(&cluster.spec)
-            .is_ok_and(|it| are_two_people(&it.root_admins, &it.identity.with_defaults()))
-    };
     // A spec that lacked them already, as after a restore, may still change in other ways.
-    let changes_admins = new.spec.root_admins != old.spec.root_admins || has_two_people(old);
-    if is_review_on && new.spec.owner.is_some() && changes_admins && !has_two_people(new) {
+    let changes_admins = new.spec.root_admins != old.spec.root_admins || translate::names_two_people(&old.spec);
+    if is_review_on && new.spec.owner.is_some() && changes_admins && !translate::names_two_people(&new.spec) {
         return Err(Denial::invalid(
             "spec.rootAdmins: review is on for good, so the root admins must include two people. List them (with Helm, in \
              cluster.admins); `kubectl confman enable-review` prints the current values",

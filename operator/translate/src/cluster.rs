@@ -60,7 +60,8 @@ pub fn restore_warning(spec: &ConfmanClusterSpec) -> Option<String> {
     })
 }
 
-fn names_two_people(spec: &ConfmanClusterSpec) -> bool {
+/// Returns whether the root admins of `spec` could review each other's changes.
+pub fn names_two_people(spec: &ConfmanClusterSpec) -> bool {
     cluster_governance(spec).is_ok_and(|it| are_two_people(&it.root_admins, &it.identity.with_defaults()))
 }
 

@@ -46,7 +46,8 @@ use serde_json::Value;
 
 pub use self::compat::root::*;
 pub use cluster::{
-    admins_warning, check_new_owner, cluster_defaults, cluster_governance, initial_governance, restore_warning,
+    admins_warning, check_new_owner, cluster_defaults, cluster_governance, initial_governance, names_two_people,
+    restore_warning,
 };
 pub use namespace::{
     convert_workflow, governance_digest, governance_digest_with_defaults, namespace_path, namespace_settings,
