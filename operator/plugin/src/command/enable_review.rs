@@ -32,8 +32,6 @@ use crate::request::outcome::{TimeoutArgs, WaitStep, watch_until};
 
 /// A write conflicts whenever the operator updates the cluster's status.
 const MAX_ATTEMPTS: usize = 5;
-/// The reason of the condition `GovernancePending` while approvals are missing.
-const WAITING_FOR_REVIEWS: &str = "WaitingForReviews";
 
 /// Arguments of `enable-review`.
 #[derive(Clone, Debug, clap::Args)]
@@ -165,8 +163,8 @@ fn inspect_cluster(cluster: &ConfmanCluster, generation: Option<i64>, is_immedia
     if is_applied && !is_review_off(cluster) {
         return ControlFlow::Break(Ok(String::new()));
     }
-    let conditions = cluster.governance_state().conditions;
-    let current = |type_: &str| find_true(conditions, type_).filter(|it| it.observed_generation >= generation);
+    let state = cluster.governance_state();
+    let current = |type_: &str| find_true(state.conditions, type_).filter(|it| it.observed_generation >= generation);
     if let Some(stalled) = current("Stalled").filter(|_| !is_applied) {
         return ControlFlow::Break(Err(FailureKind::Rejected.with_message(format!(
             "review is still off: {}\nThe admins stay in spec.rootAdmins. Resolve that, then run this again",
@@ -174,7 +172,7 @@ fn inspect_cluster(cluster: &ConfmanCluster, generation: Option<i64>, is_immedia
         ))));
     }
     let pending = current("GovernancePending");
-    if !is_immediate && pending.is_some_and(|it| it.reason == WAITING_FOR_REVIEWS) {
+    if !is_immediate && pending.is_some() && state.review_reason().is_some() {
         return ControlFlow::Break(Ok(String::new()));
     }
     let obstacle = pending.or_else(|| current("GovernanceDiffers"));

@@ -22,12 +22,6 @@ pub(crate) fn owner(cluster: &ConfmanCluster) -> Option<&str> {
     is_review_off(cluster).then(|| cluster.spec.owner.as_deref().unwrap_or("one admin"))
 }
 
-/// Says who must approve, and how, while review is off and an edit of the cluster waits.
-pub(crate) fn awaited_approval(cluster: &ConfmanCluster) -> Option<&str> {
-    let status = cluster.status.as_ref().filter(|_| is_review_off(cluster))?;
-    find_true(&status.conditions, "GovernancePending").map(|condition| condition.message.as_str())
-}
-
 /// Returns the spec's root admins, under the names that the nodes report for their changes. An AWS session has another
 /// one there.
 pub(crate) fn resolved_root_admins(cluster: &ConfmanCluster) -> Vec<String> {

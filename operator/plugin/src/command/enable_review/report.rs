@@ -2,22 +2,23 @@
 
 use std::collections::BTreeSet;
 
+use confman_api::ownership::UNPROVEN_ADMINS_RISK;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::{ConfigNamespace, ConfmanCluster, RollbackMode};
 use kube::ResourceExt as _;
 use serde_json::json;
 
+use crate::governance::Governed as _;
 use crate::objects::json_patch::{self, JsonPatch};
-use crate::objects::ownership::{awaited_approval, machine_notice};
+use crate::objects::ownership::{is_review_off, machine_notice};
 use crate::text::{comma_separated, sanitize};
 
 pub(super) fn render_plan(desired: &ConfmanCluster, teams: &BTreeSet<String>, is_immediate: bool) -> String {
     let (home, name) = (desired.namespace().unwrap_or_default(), desired.name_any());
     let risk = if is_immediate {
-        "Review turns on at once, before anyone has proved that they can approve. If a name is wrong, nothing can be published until \
-         `confman-node recover-admins` has run its three days."
+        format!("Review turns on at once, without waiting for the new admins. {UNPROVEN_ADMINS_RISK}.")
     } else {
-        "Until the new admins approve, review stays off, and running this again corrects the names."
+        "Until the new admins approve, review stays off, and running this again corrects the names.".to_owned()
     };
     sanitize(&format!(
         "Root admins of {home}/{name}: {}\n\
@@ -31,7 +32,8 @@ pub(super) fn render_plan(desired: &ConfmanCluster, teams: &BTreeSet<String>, is
 
 pub(super) fn render_result(cluster: &ConfmanCluster, objects: &[ConfigNamespace]) -> String {
     let deploys: Vec<_> = objects.iter().flat_map(describe_deploys).collect();
-    let mut parts = vec![match awaited_approval(cluster) {
+    let review_reason = cluster.governance_state().review_reason();
+    let mut parts = vec![match review_reason.filter(|_| is_review_off(cluster)) {
         Some(awaited) => format!("Review is still off: {awaited}.\n"),
         None => "Review is on.\n".to_owned(),
     }];
