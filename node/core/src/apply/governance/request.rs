@@ -228,11 +228,8 @@ pub(crate) fn ungranted_loosenings<V: StateView>(
     context: &Context<'_, V>,
     last: Option<&RequestId>,
 ) -> ApplyResult<Vec<Loosening>, V> {
-    let request = load_last_request(context, last)?.filter(|it| it.state != RequestState::Published);
-    Ok(match request.map(|request| request.subject) {
-        Some(Subject::Governance(change)) => change.loosenings().to_vec(),
-        Some(Subject::Key(_)) | None => Vec::new(),
-    })
+    let change = load_unpublished_change(context, last)?;
+    Ok(change.map_or_else(Vec::new, |change| change.loosenings().to_vec()))
 }
 
 /// Withdraws the request `id` if it is still open, because newer settings replace it.
@@ -256,6 +253,17 @@ fn load_last_request<V: StateView>(
     last.map(|id| context.load_request(id)).transpose()
 }
 
+fn load_unpublished_change<V: StateView>(
+    context: &Context<'_, V>,
+    last: Option<&RequestId>,
+) -> ApplyResult<Option<GovernanceChange>, V> {
+    let request = load_last_request(context, last)?.filter(|it| it.state != RequestState::Published);
+    Ok(match request.map(|request| request.subject) {
+        Some(Subject::Governance(change)) => Some(*change),
+        Some(Subject::Key(_)) | None => None,
+    })
+}
+
 /// Returns whether a stamp names the one that it replaces, if someone else made that and it is not in force. The new spec
 /// carries their edit along, which nobody would see while review is off.
 pub(crate) fn stamps_name_carried_edits(cluster: &ClusterRecord) -> bool {
@@ -270,11 +278,8 @@ pub(crate) fn builds_on_request<V: StateView>(
     statement: &GovernanceStatement,
 ) -> ApplyResult<bool, V> {
     let last = last.filter(|_| statement.previous.is_some());
-    let request = load_last_request(context, last)?.filter(|it| it.state != RequestState::Published);
-    Ok(match request.map(|request| request.subject) {
-        Some(Subject::Governance(change)) => change.governance_stamp() == statement.previous,
-        Some(Subject::Key(_)) | None => false,
-    })
+    let change = load_unpublished_change(context, last)?;
+    Ok(change.is_some_and(|change| change.governance_stamp() == statement.previous))
 }
 
 /// Returns `GovernancePending` if `stamp` opened the `last` governance request and that request is still open.
