@@ -107,8 +107,8 @@ pub(crate) fn check_effect_needs_no_approval<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
     caller: &Caller,
-) -> Result<(), Rejection> {
-    check_needs_no_approval(context, effect, caller, |_| true)
+) -> ApplyResult<(), V> {
+    check_needs_no_approval(context, effect, Some(caller), |_| true)
 }
 
 /// Rejects the undo of a direct write if its `effect` needs the approval of people. An undo never waits for a machine's
@@ -117,25 +117,44 @@ pub(crate) fn check_undo_needs_no_approval<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
     caller: &Caller,
-) -> Result<(), Rejection> {
-    check_needs_no_approval(context, effect, caller, |rule| !rule.machines)
+) -> ApplyResult<(), V> {
+    check_needs_no_approval(context, effect, Some(caller), |rule| !rule.machines)
 }
 
-/// Rejects a deploy whose `effect` needs approval. Whoever deploys may have no role, and needs to know what to ask for.
+/// Rejects a deploy whose `effect` needs approval.
 pub(crate) fn check_deploy_needs_no_approval<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
+) -> ApplyResult<(), V> {
+    check_needs_no_approval(context, effect, None, |_| true)
+}
+
+/// A deploy has no `caller`.
+fn check_needs_no_approval<V: StateView>(
+    context: &Context<'_, V>,
+    effect: Option<&Effect>,
+    caller: Option<&Caller>,
+    applies: fn(&ApproverRule) -> bool,
 ) -> ApplyResult<(), V> {
     let Some(effect) = effect else {
         return Ok(());
     };
     let (cluster, namespace) = (context.cluster()?, effect.own_view().path());
-    let cause = if let Some(cause) = find_own_cause(effect, cluster, &Caller::operator(), |_| true) {
+    let cause = if let Some(cause) = find_own_cause(effect, cluster, caller, applies) {
         cause
-    } else if let Some(view) = find_reviewing_descendant(effect, cluster, |_| true) {
-        let child = BlockingChild::describe(context.view, namespace, view.lineage(), Audience::KubernetesNamespace);
-        let BlockingChild { name, way_out } = child.map_err(ApplyError::Storage)?;
-        format!("{name} inherits it and has workflow.protectInherited (to let deploys pass, {way_out})")
+    } else if let Some(view) = find_reviewing_descendant(effect, cluster, applies) {
+        let (name, advice) = if caller.is_some() {
+            (
+                path_or_placeholder(view, caller),
+                "its admins can set that to false".to_owned(),
+            )
+        } else {
+            // Whoever deploys may have no role, and needs to know what to ask for.
+            let child = BlockingChild::describe(context.view, namespace, view.lineage(), Audience::KubernetesNamespace);
+            let BlockingChild { name, way_out } = child.map_err(ApplyError::Storage)?;
+            (name, format!("to let deploys pass, {way_out}"))
+        };
+        format!("{name} inherits it and has workflow.protectInherited ({advice})")
     } else {
         return Ok(());
     };
@@ -143,42 +162,18 @@ pub(crate) fn check_deploy_needs_no_approval<V: StateView>(
     Err(Rejection::ApprovalRequired { namespace, cause })?
 }
 
-fn check_needs_no_approval<V: StateView>(
-    context: &Context<'_, V>,
-    effect: Option<&Effect>,
-    caller: &Caller,
-    applies: fn(&ApproverRule) -> bool,
-) -> Result<(), Rejection> {
-    let Some(effect) = effect else {
-        return Ok(());
-    };
-    let cluster = context.cluster()?;
-    let cause = find_own_cause(effect, cluster, caller, applies).or_else(|| {
-        let name = path_or_placeholder(find_reviewing_descendant(effect, cluster, applies)?, Some(caller));
-        Some(format!(
-            "{name} inherits it and has workflow.protectInherited (its admins can set that to false)"
-        ))
-    });
-    cause.map_or(Ok(()), |cause| {
-        Err(Rejection::ApprovalRequired {
-            namespace: effect.own_view().path().clone(),
-            cause,
-        })
-    })
-}
-
 /// Explains why `effect` needs approval whether or not a descendant is protected.
 fn find_own_cause(
     effect: &Effect,
     cluster: &ClusterRecord,
-    caller: &Caller,
+    caller: Option<&Caller>,
     applies: fn(&ApproverRule) -> bool,
 ) -> Option<String> {
     let own_rule = effect
         .own_rules(effect.own_view().keys().map(KeyEffect::key), cluster)
         .find(|matched| applies(matched.rule));
     let cause = own_rule.map(|own| format!("workflow.approvers requires {}", own.rule));
-    cause.or_else(|| final_override_reason(effect, Some(caller)))
+    cause.or_else(|| final_override_reason(effect, caller))
 }
 
 /// The first protected descendant whose workflow or approver rule asks for a review of `effect`.
