@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::places::{abort_beneath, assert_serves};
 use super::promotion::plan;
 use super::site::{PARENT, Site, assert_warns, items, way_back};
 use crate::inheritance::tree::changes;
@@ -21,21 +22,6 @@ fn fluentd(level: &str, patterns: [&str; 2]) -> Value {
 
 fn nginx(level: &str, last_line: &str) -> Value {
     json!({"nginx.conf": format!("error_log stderr {level};\nhttp {{\n  server {{\n    listen 80;\n  }}\n{last_line}")})
-}
-
-async fn assert_serves(site: &Site, values: &Value) {
-    assert_eq!(json!(site.views(PARENT).await), json!([values, values]));
-}
-
-/// Publishes `later` while the canary has `bad`, aborts that, and promotes what is queued. Returns the request of `bad`.
-async fn abort_beneath(good: &Value, bad: Value, later: Value) -> (Site, Value) {
-    let site = Site::staged(good.clone(), json!({})).await;
-    let request = site.publish(PARENT, bad).await;
-    site.decide(PARENT, "promote", &request).await;
-    site.publish(PARENT, later).await;
-    site.decide(PARENT, "abort", &request).await;
-    site.deliver_all(PARENT).await;
-    (site, request)
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -54,8 +54,19 @@ fn completed_changes() -> [[Value; 3]; 2] {
     ]
 }
 
-async fn assert_serves(site: &Site, values: &Value) {
+pub(super) async fn assert_serves(site: &Site, values: &Value) {
     assert_eq!(json!(site.views(PARENT).await), json!([values, values]));
+}
+
+/// Publishes `later` while the canary has `bad`, aborts that, and promotes what is queued. Returns the request of `bad`.
+pub(super) async fn abort_beneath(good: &Value, bad: Value, later: Value) -> (Site, Value) {
+    let site = Site::staged(good.clone(), json!({})).await;
+    let request = site.publish(PARENT, bad).await;
+    site.decide(PARENT, "promote", &request).await;
+    site.publish(PARENT, later).await;
+    site.decide(PARENT, "abort", &request).await;
+    site.deliver_all(PARENT).await;
+    (site, request)
 }
 
 /// Publishes three versions without a rollout, and returns the request of the second.
@@ -107,12 +118,7 @@ async fn revert_file(site: &Site, request: &Value, key: &str, left: &str) -> Opt
 #[tokio::test(flavor = "multi_thread")]
 async fn abort_stops_edit_that_keeps_swapped_or_repeated_values() {
     for [good, bad, later, _] in kept_edits() {
-        let site = Site::staged(good.clone(), json!({})).await;
-        let request = site.publish(PARENT, bad).await;
-        site.decide(PARENT, "promote", &request).await;
-        site.publish(PARENT, later).await;
-        site.decide(PARENT, "abort", &request).await;
-        site.deliver_all(PARENT).await;
+        let (site, request) = abort_beneath(&good, bad, later).await;
         assert_serves(&site, &good).await;
         let page = site.on_screen(&request).await;
         assert!(way_back(&page).is_some(), "{page}");
