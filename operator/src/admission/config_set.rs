@@ -1,7 +1,7 @@
 //! Admission for `ConfigSet`: stamps each edit as the `PublishRequest` that it will become, and lets only the request
 //! for the latest edit proceed.
 
-use confman_api::config_set::request_name;
+use confman_api::config_set::{NewEdit, WriteKind, request_name};
 use confman_api::setting_name::show_keys;
 use confman_api::stamp::RequesterStatement;
 use confman_crds::{ConfigSet, ConfigSetEdit, PublishRequestSpec};
@@ -32,14 +32,10 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let (stored, new) = parse_old_and_new(request)?;
     validate("spec", &new.spec)?;
     let username = &request.user_info.username;
-    let (effect, replaced) = config_set::classify_and_track_write(stored.as_ref(), &new, username, signer::now())?;
-    let edit = match effect {
-        WriteEffect::Unchanged => stored.and_then(|stored| stored.spec.edit),
-        WriteEffect::Empty => None,
-        WriteEffect::Edit(spec) => Some(ConfigSetEdit {
-            replaced,
-            ..stamp_edit(admission, request, &new, *spec).await?
-        }),
+    let edit = match config_set::find_write_kind(stored.as_ref(), &new, username, signer::now())? {
+        WriteKind::Unchanged => stored.and_then(|stored| stored.spec.edit),
+        WriteKind::Empty => None,
+        WriteKind::Edit(edit) => Some(stamp_edit(admission, request, &new, edit).await?),
     };
     Ok(match edit {
         edit if edit == new.spec.edit => Vec::new(),
@@ -52,12 +48,14 @@ async fn stamp_edit(
     admission: &Admission,
     request: &AdmissionRequest<'_>,
     set: &ConfigSet,
-    spec: PublishRequestSpec,
+    edit: NewEdit,
 ) -> Result<ConfigSetEdit, Denial> {
     let name = set.metadata.name.as_deref().unwrap_or(&request.name);
     if name.is_empty() {
         return Err(Denial::invalid("metadata.generateName: give the ConfigSet a name"));
     }
+    let replaced = edit.replaced.clone();
+    let spec = config_set::build_request_spec(&set.spec, edit);
     let cluster = admission.lookup.cluster_for_request(request, &spec).await?;
     let nonce = signer::generate_nonce()?;
     let statement = RequesterStatement {
@@ -76,6 +74,7 @@ async fn stamp_edit(
         reason: spec.reason,
         contributors: spec.on_behalf_of,
         deletes: deletes.map(|change| change.key).collect(),
+        replaced,
         ..ConfigSetEdit::default().with_terms(terms)
     })
 }

@@ -1,14 +1,13 @@
 //! Adapts `ConfigSet` objects to the editing rules in [`confman_api::config_set`], and turns the resulting edit into a
 //! `PublishRequest`.
 //!
-//! Admission stamps the request that `classify_write` returns, and the operator creates it with `build_request`. The
-//! plugin uses the same functions for `diff -f` and `render`.
+//! Admission stamps the request for the edit that `find_write_kind` returns, and the operator creates it with
+//! `build_request`. The plugin uses the same functions for `diff -f` and `render`.
 
 use std::collections::BTreeMap;
 
 use confman_api::config_set::{
-    self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReplacedValues, ReportedStatus, StoredConfigSet,
-    StoredEdit, WriteKind,
+    self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReportedStatus, StoredConfigSet, StoredEdit, WriteKind,
 };
 use confman_api::digest::Digest;
 use confman_api::ids::Timestamp;
@@ -187,16 +186,20 @@ pub fn classify_write(
     username: &str,
     now: Timestamp,
 ) -> Result<WriteEffect, FieldError> {
-    classify_and_track_write(stored, new, username, now).map(|(effect, _)| effect)
+    Ok(match find_write_kind(stored, new, username, now)? {
+        WriteKind::Unchanged => WriteEffect::Unchanged,
+        WriteKind::Empty => WriteEffect::Empty,
+        WriteKind::Edit(edit) => WriteEffect::Edit(Box::new(build_request_spec(&new.spec, edit))),
+    })
 }
 
-/// Like [`classify_write`], and also returns `spec.edit.replaced` for a new edit.
-pub fn classify_and_track_write(
+/// Like [`classify_write`], but returns the edit itself instead of its request.
+pub fn find_write_kind(
     stored: Option<&ConfigSet>,
     new: &ConfigSet,
     username: &str,
     now: Timestamp,
-) -> Result<(WriteEffect, ReplacedValues), FieldError> {
+) -> Result<WriteKind, FieldError> {
     let spec = &new.spec;
     let new = NewConfigSet {
         values: desired_values(spec)?,
@@ -207,14 +210,7 @@ pub fn classify_and_track_write(
         resubmit: resubmit_annotation(new),
     };
     let stored = stored.map(to_stored_set);
-    Ok(match rules::classify_write(stored.as_ref(), &new, username, now)? {
-        WriteKind::Unchanged => (WriteEffect::Unchanged, ReplacedValues::new()),
-        WriteKind::Empty => (WriteEffect::Empty, ReplacedValues::new()),
-        WriteKind::Edit(edit) => {
-            let replaced = edit.replaced.clone();
-            (WriteEffect::Edit(Box::new(build_request_spec(spec, edit))), replaced)
-        }
-    })
+    Ok(rules::classify_write(stored.as_ref(), &new, username, now)?)
 }
 
 /// Returns the spec of the request that writing `spec` over `stored` would create, even if that write is not a new
@@ -237,7 +233,7 @@ pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, no
 
 /// Builds a request spec that lists every key, changed or not. The nodes compute the difference, so no component in
 /// between can select a subset of the edit.
-fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequestSpec {
+pub fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequestSpec {
     // The request has the stored names, so that released plugins can review it.
     let puts = sorted_entries(spec).into_iter().map(|(_, entry)| KeyChange {
         key: to_stored(&entry.key).into_owned(),
@@ -268,8 +264,8 @@ pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
         deletes: edit.deletes.clone(),
         reason: edit.reason.clone(),
         contributors: edit.contributors.clone(),
-        replaced: ReplacedValues::new(),
         terms: terms::parse(&edit.terms()).ok()?,
+        ..NewEdit::default()
     };
     let spec = build_request_spec(&set.spec, requested);
     if request_digest(&spec).ok()?.to_string() != edit.requested_by.spec_digest {
@@ -349,13 +345,13 @@ mod tests {
         let mut stored = set(published, status.clone());
         for (user, spec) in writes {
             let new = set(spec.clone(), Value::Null);
-            let written = classify_and_track_write(Some(&stored), &new, user, now()).expect("it is valid");
-            let (WriteEffect::Edit(request), replaced) = written else {
+            let written = find_write_kind(Some(&stored), &new, user, now()).expect("it is valid");
+            let WriteKind::Edit(edit) = written else {
                 unreachable!("{spec} is no edit");
             };
             let mut spec = spec.clone();
             spec["edit"] = json!({"requestedBy": {"username": user, "nonce": "n1"},
-                "contributors": request.on_behalf_of, "replaced": replaced});
+                "contributors": edit.contributors, "replaced": edit.replaced});
             stored = set(spec, status.clone());
         }
         stored.spec.edit.expect("an edit").contributors
