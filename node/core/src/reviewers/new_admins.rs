@@ -11,7 +11,7 @@ use super::unreviewed::{authors_needing_review, needs_no_review};
 use super::{Approvals, find_contributor_name, native_candidates};
 use crate::access::{Action, Role};
 use crate::identity::Identity;
-use crate::namespace::{ConfigNamespace, is_authorized, iter_lineage};
+use crate::namespace::{ConfigNamespace, NamespaceSettings, is_authorized, iter_lineage};
 use crate::ownership::are_two_people;
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{GovernanceChange, PublishRequest, RequestState, Subject};
@@ -24,20 +24,15 @@ pub(crate) fn find(change: &GovernanceChange, namespace: &ConfigNamespace, ident
     if identity.owner.is_none() || !namespace.path.is_root() {
         return BTreeSet::new();
     }
-    let settings = match change {
-        GovernanceChange::Settings(change) => change.applied_to(&namespace.settings),
-        GovernanceChange::Cluster(_) | GovernanceChange::Identity(_) => Cow::Borrowed(&namespace.settings),
-        GovernanceChange::Entry { .. } | GovernanceChange::StampKey(_) | GovernanceChange::Erasure(_) => {
-            return BTreeSet::new();
-        }
+    let admins_in = |settings: &NamespaceSettings| settings.governance.roles.get(&Role::Admin).cloned();
+    let admins = match change {
+        GovernanceChange::Settings(change) => admins_in(&change.applied_to(&namespace.settings)),
+        GovernanceChange::Cluster(change) => Some(change.governance.root_admins.clone()),
+        GovernanceChange::Identity(_) => admins_in(&namespace.settings),
+        GovernanceChange::Entry { .. } | GovernanceChange::StampKey(_) | GovernanceChange::Erasure(_) => None,
     };
-    let admins = if let GovernanceChange::Cluster(change) = change {
-        Some(&change.governance.root_admins)
-    } else {
-        settings.governance.roles.get(&Role::Admin)
-    };
-    let admins = admins.filter(|admins| are_two_people(*admins, change.identity().unwrap_or(identity)));
-    admins.cloned().unwrap_or_default()
+    let admins = admins.filter(|admins| are_two_people(admins, change.identity().unwrap_or(identity)));
+    admins.unwrap_or_default()
 }
 
 impl PublishRequest {
