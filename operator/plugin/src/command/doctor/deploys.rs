@@ -14,8 +14,7 @@ pub(super) async fn check(nodes: &NodeConnection) -> Vec<Finding> {
     };
     let mut findings = Vec::new();
     for warning in &warnings {
-        let (problem, fix) = warning.message.rsplit_once("; ").unwrap_or((&warning.message, ""));
-        findings.push(Finding::warning(CHECK_NAME, problem).with_fix(fix));
+        findings.push(Finding::from_node_warning(CHECK_NAME, &warning.message));
     }
     findings
 }

@@ -65,6 +65,12 @@ impl Finding {
         }
     }
 
+    /// Creates a finding from a warning of the nodes. The API has no field for the fix, which ends the `message`.
+    pub(super) fn from_node_warning(check: &'static str, message: &str) -> Self {
+        let (problem, fix) = message.rsplit_once("; ").unwrap_or((message, ""));
+        Self::warning(check, problem).with_fix(fix)
+    }
+
     /// Creates a finding that quotes `condition`. It has no separate fix, because the condition's message includes the
     /// advice.
     pub(super) fn from_condition(check: &'static str, status: Status, condition: &Condition) -> Self {

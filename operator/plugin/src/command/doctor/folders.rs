@@ -32,8 +32,7 @@ pub(super) async fn check(nodes: &NodeConnection, namespaces: &[NamespaceView]) 
         }
     }
     for message in &messages {
-        let (problem, fix) = message.rsplit_once("; ").unwrap_or((message.as_str(), ""));
-        findings.push(Finding::warning(CHECK_NAME, problem).with_fix(fix));
+        findings.push(Finding::from_node_warning(CHECK_NAME, message));
     }
     findings
 }

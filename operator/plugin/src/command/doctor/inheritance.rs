@@ -41,10 +41,9 @@ fn unmeetable_rules(namespaces: &[NamespaceView]) -> impl Iterator<Item = Findin
         .iter()
         .flat_map(|view| &view.effective)
         .flat_map(|it| &it.warnings);
-    warnings.take(MAX_WARNINGS).map(|warning| {
-        let (problem, fix) = warning.message.rsplit_once("; ").unwrap_or((&warning.message, ""));
-        Finding::warning("approvers", problem).with_fix(fix)
-    })
+    warnings
+        .take(MAX_WARNINGS)
+        .map(|warning| Finding::from_node_warning("approvers", &warning.message))
 }
 
 fn check_namespaces(namespaces: &[NamespaceView]) -> Vec<Finding> {
