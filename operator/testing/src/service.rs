@@ -47,11 +47,11 @@ pub async fn webhooks(client: &Client) -> Vec<MutatingWebhook> {
     found.webhooks.unwrap_or_default()
 }
 
-/// Installs the manifests for an admission process that `launch` starts at `url`, instead of the shared replicas. Must
-/// precede every other use of admission in this test binary.
+/// Installs the manifests for an admission process that `launch` starts at `url`, instead of the shared replicas. No
+/// namespace can be exempted, so they pass the self-check. Must precede every other use of admission in this test binary.
 pub async fn serve_externally<T>(url: String, launch: impl Future<Output = T>) -> T {
     SERVING.set(()).expect("admission is not running yet");
-    install(&[url]).await;
+    install(&[url], |_| {}).await;
     let process = launch.await;
     wait_until_enforced().await;
     process
@@ -63,13 +63,13 @@ async fn start() {
         .iter()
         .map(|(webhook, _)| format!("https://{}/review", webhook.local_addr().expect("it is bound")))
         .collect();
-    install(&urls).await;
+    install(&urls, add_exemptions).await;
     let config = service_account_config("confman-admission").await;
     std::thread::spawn(move || serve(&config, listeners));
     wait_until_enforced().await;
 }
 
-async fn install(urls: &[String]) {
+async fn install(urls: &[String], adjust: fn(&mut Value)) {
     let client = crate::kubernetes::client("admin").await;
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../manifests/install.yaml");
     let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
@@ -80,10 +80,7 @@ async fn install(urls: &[String]) {
         }
         // The CRDs were installed when the API server started.
         if object["kind"] != "CustomResourceDefinition" {
-            if object["kind"] == "ValidatingAdmissionPolicyBinding" {
-                object["spec"]["matchResources"] =
-                    json!({"namespaceSelector": selector_without_label(WITHOUT_POLICIES)});
-            }
+            adjust(&mut object);
             apply(&client, object).await;
         }
     }
@@ -135,6 +132,20 @@ fn point_webhooks_at(configuration: &mut Value, urls: &[String]) {
         if is_for_workloads {
             webhook["timeoutSeconds"] = json!(30);
         }
+    }
+}
+
+/// Lets a test turn off the policies or the webhook in its namespace, with a label.
+fn add_exemptions(object: &mut Value) {
+    if object["kind"] == "ValidatingAdmissionPolicyBinding" {
+        object["spec"]["matchResources"] = json!({"namespaceSelector": selector_without_label(WITHOUT_POLICIES)});
+    }
+    for webhook in object
+        .get_mut("webhooks")
+        .and_then(Value::as_array_mut)
+        .into_iter()
+        .flatten()
+    {
         if webhook.get("namespaceSelector").is_none() {
             webhook["namespaceSelector"] = selector_without_label(WITHOUT_WEBHOOK);
         }

@@ -26,6 +26,8 @@ const WARM_UP_ROUNDS: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(150);
 /// The operator batches its follow-up reconciles, and rewrites a projection, at most once a second.
 const SETTLING_TIME: Duration = Duration::from_millis(1200);
+/// Longer than a check of the admission policies stays valid, as is the time between most approvals by people.
+const IDLE_TIME: Duration = Duration::from_secs(11);
 /// The leader truncates its timestamps to milliseconds, so on average they are this much too early.
 const MEAN_TRUNCATION_MS: f64 = 0.5;
 
@@ -126,14 +128,15 @@ impl Bench {
         millis_between(sent, self.projection_watch.find(&marker).await.arrived)
     }
 
-    /// Runs `rounds` rounds, whose requests are named after `label`.
-    async fn run(&mut self, label: &str, rounds: u32) -> (Samples, Calls) {
+    /// Runs `rounds` rounds, whose requests are named after `label` and wait `review_time` for their approval. Returns
+    /// the report.
+    async fn run(&mut self, label: &str, rounds: u32, review_time: Duration) -> String {
         let (mut samples, mut calls) = (Samples::default(), Calls::default());
         for round in 0..rounds {
             let (value, projected) = (format!("{label}-{round}"), format!("{label}-projected-{round}"));
             let digest = Box::pin(self.installation.submit("parent", &value)).await;
             let projected_digest = Box::pin(self.installation.submit("other", &projected)).await;
-            sleep(SETTLING_TIME).await;
+            sleep(review_time).await;
 
             let before = Box::pin(self.installation.read_metrics()).await;
             self.time_approval(&value, &digest, &mut samples).await;
@@ -145,7 +148,8 @@ impl Bench {
             let until_projected = self.time_projection(&projected, &projected_digest).await;
             samples.projection_event.push(until_projected);
         }
-        (samples, calls)
+        let tables = [samples.latency_table(), samples.hop_table(), calls.table(rounds)].join("\n");
+        format!("\n{rounds} approvals, each {review_time:?} after its request:\n\n{tables}")
     }
 }
 
@@ -209,15 +213,15 @@ impl Samples {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes minutes; make bench-approval runs it"]
 async fn measure_approval_latency() {
-    let rounds: u32 = std::env::var("ROUNDS").map_or(101, |text| text.parse().expect("ROUNDS is a number"));
+    let rounds: u32 = std::env::var("ROUNDS").map_or(51, |text| text.parse().expect("ROUNDS is a number"));
     assert!(rounds > 0, "ROUNDS must be at least 1");
     let mut bench = Box::pin(Bench::start()).await;
-    Box::pin(bench.run("warm-up", WARM_UP_ROUNDS)).await;
-    let (samples, calls) = Box::pin(bench.run("round", rounds)).await;
-    let tables = [samples.latency_table(), samples.hop_table(), calls.table(rounds)].join("\n");
+    Box::pin(bench.run("warm-up", WARM_UP_ROUNDS, SETTLING_TIME)).await;
+    let busy = Box::pin(bench.run("busy", rounds, SETTLING_TIME)).await;
+    let idle = Box::pin(bench.run("idle", rounds.div_ceil(4), IDLE_TIME)).await;
     let report = format!(
-        "\n{tables}\nOver {rounds} rounds. Calls count from just before an approval until shortly after it, so they\n\
-         include its status writes and some periodic work.\n"
+        "{busy}{idle}\nCalls count from just before an approval until shortly after it, so they include its status \
+         writes and some periodic work.\n"
     );
     std::io::stdout().write_all(report.as_bytes()).expect("stdout is open");
 }

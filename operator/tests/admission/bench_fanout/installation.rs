@@ -69,8 +69,7 @@ impl Login {
             "contexts": [{"name": "bench", "context": {"cluster": "bench", "user": "bench"}}]});
         std::fs::write(&kubeconfig, config.to_string()).expect("it can be written");
         let mut command = Command::new(binaries.join("confman-operator"));
-        // The policies and the webhook are enforced, but the test installation's selectors fail the self-check.
-        command.args([subcommand, "--unguarded"]).args(options);
+        command.arg(subcommand).args(options);
         Process::start(subcommand, command.env("KUBECONFIG", kubeconfig), directory).expect("it starts")
     }
 }
