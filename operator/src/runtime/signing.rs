@@ -10,7 +10,7 @@ use kube::{Resource, ResourceExt as _};
 use super::context::Context;
 use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
-use crate::signing_api::SignRequest;
+use crate::signing_api::{SignRequest, SignResponse};
 use crate::stamp_keys;
 
 /// Condition reason: admission is unreachable or temporarily cannot sign.
@@ -47,41 +47,64 @@ impl<'a> StampSigner<'a> {
     /// # Errors
     /// [`Error::Unsigned`] while admission cannot sign.
     pub(crate) async fn sign<S: Statement>(&self, stamp: &mut Signed<S>) -> Result<CommandResult<()>, Error> {
-        self.context
-            .guards
-            .require_enforced(&self.context.client, &self.namespace)
-            .await?;
-        // Release 0.1 stored signatures instead of MACs. Such a signature is kept on a governance stamp, because nodes
-        // identify the stamp by it. Other stamps are re-signed once their key is retired.
-        let is_signed = mac_of(stamp).is_none();
-        if is_signed && S::KIND == GovernanceStatement::KIND {
+        if mac_of(stamp).is_none() && !self.needs_new_signature(stamp).await? {
+            self.require_enforced().await?;
             return Ok(CommandResult::Accepted(()));
         }
-        let cluster_keys = self.client.list_stamp_keys().await;
-        let cluster_keys = cluster_keys.map_err(Error::node("list the stamp keys"))?;
-        let is_retired = |key: &StampKey| key.key_id == stamp.key_id && stamp_keys::is_expired(key);
-        if is_signed && !cluster_keys.iter().any(is_retired) {
-            return Ok(CommandResult::Accepted(()));
-        }
-        let request = SignRequest {
-            resource: self.resource.clone(),
-            namespace: self.namespace.clone(),
-            name: self.name.clone(),
-            mac: stamp.signature.clone(),
-        };
-        let result = self.context.admission.sign(&request).await;
-        let response = match result.map_err(|error| admission_unavailable_error(&error))? {
+        let (cluster_keys, signed) = tokio::join!(self.list_cluster_keys(), self.ask_admission(&stamp.signature));
+        let response = match signed? {
             CommandResult::Accepted(response) => response,
             CommandResult::Refused(reason, message) => return Ok(CommandResult::Refused(reason, message)),
         };
         // After an upgrade a new key signs immediately, possibly before the cluster controller has registered it.
-        for key in stamp_keys::registrable_vouchers(response.vouchers, &cluster_keys) {
+        for key in stamp_keys::registrable_vouchers(response.vouchers, &cluster_keys?) {
             let result = self.client.register_stamp_key(&RegisterStampKey { key }).await;
             // Ignore a rejected key: the stamp will then be rejected too, with a more useful message.
             classify_response(result, "register a stamp key")?;
         }
         (stamp.key_id, stamp.signature) = (response.key_id, response.signature);
         Ok(CommandResult::Accepted(()))
+    }
+
+    /// Release 0.1 stored signatures instead of MACs. Such a signature is kept on a governance stamp, because nodes
+    /// identify the stamp by it. Other stamps are signed again once their key is retired.
+    async fn needs_new_signature<S: Statement>(&self, stamp: &Signed<S>) -> Result<bool, Error> {
+        if S::KIND == GovernanceStatement::KIND {
+            return Ok(false);
+        }
+        let is_retired = |key: &StampKey| key.key_id == stamp.key_id && stamp_keys::is_expired(key);
+        Ok(self.list_cluster_keys().await?.iter().any(is_retired))
+    }
+
+    async fn list_cluster_keys(&self) -> Result<Vec<StampKey>, Error> {
+        let listed = self.client.list_stamp_keys().await;
+        listed.map_err(Error::node("list the stamp keys"))
+    }
+
+    /// Admission checks the admission policies before it signs. That takes a request for each, so the operator repeats
+    /// the check only to explain a failure.
+    async fn ask_admission(&self, mac: &[u8]) -> Result<CommandResult<SignResponse>, Error> {
+        if self.context.guards.violation_in(&self.namespace).is_some() {
+            self.require_enforced().await?;
+        }
+        let request = SignRequest {
+            resource: self.resource.clone(),
+            namespace: self.namespace.clone(),
+            name: self.name.clone(),
+            mac: mac.to_vec(),
+        };
+        match self.context.admission.sign(&request).await {
+            Ok(result) => Ok(result),
+            Err(error) => {
+                self.require_enforced().await?;
+                Err(admission_unavailable_error(&error))
+            }
+        }
+    }
+
+    async fn require_enforced(&self) -> Result<(), Error> {
+        let Context { guards, client, .. } = self.context;
+        guards.require_enforced(client, &self.namespace).await
     }
 
     /// Like `sign`, for the stamp of a review. Does nothing for a review without a stamp.

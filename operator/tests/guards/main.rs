@@ -167,6 +167,7 @@ async fn requests_wait_while_admission_is_missing_or_altered() {
     .await;
 
     Box::pin(calls::assert_idle_guards_make_no_calls(&admin)).await;
+    Box::pin(calls::assert_operator_leaves_check_to_admission(&world, &admin)).await;
     assert_missing_crd_rule_is_detected(&world, &admin).await;
     let policies = Api::<ValidatingAdmissionPolicy>::all(admin);
     let mut policy = policies.get("confman-review").await.expect("it is installed");
