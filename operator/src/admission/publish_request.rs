@@ -14,6 +14,7 @@ use serde_json::value::RawValue;
 
 use super::config_set::check_matches_latest_edit;
 use super::governance::{check_reviewer, keep_stamp_if_resent, parse_reviewed_digest, stamp_review};
+use super::lookup::TargetCluster;
 use super::review::{
     AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo, check_object_depth, parse, require_object, validate,
 };
@@ -135,8 +136,14 @@ pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<
             patch.push(kept);
             continue;
         }
-        let decision = check_review(admission, request, &old, review, previous).await?;
-        let statement = build_review_statement(admission, request, &old, review, decision).await?;
+        validate("spec.namespaceRef", &old.spec.namespace_ref)?;
+        let (decision, cluster) = tokio::join!(
+            check_review(admission, request, &old, review, previous),
+            admission
+                .lookup
+                .cluster_of_namespace(&request.namespace, &old.spec.namespace_ref.name),
+        );
+        let statement = build_review_statement(request, &old, review, decision?, cluster?)?;
         patch.push(stamp_review(admission, request, index, statement)?);
     }
     Ok(patch)
@@ -239,16 +246,14 @@ fn check_digest_and_state(object: &PublishRequestObject, review: &Review) -> Res
     }
 }
 
-async fn build_review_statement(
-    admission: &Admission,
+fn build_review_statement(
     request: &AdmissionRequest<'_>,
     object: &PublishRequestObject,
     review: &Review,
     decision: Decision,
+    cluster: TargetCluster,
 ) -> Result<ReviewStatement, Denial> {
     let digest = parse_reviewed_digest(review)?;
-    let (lookup, name) = (&admission.lookup, &object.spec.namespace_ref.name);
-    let cluster = lookup.cluster_of_namespace(&request.namespace, name).await?;
     Ok(ReviewStatement {
         user: super::signer::to_stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
