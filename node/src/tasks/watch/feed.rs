@@ -184,22 +184,18 @@ impl Feed {
                 }
                 table.head()
             };
-            let state = self.inner.state.clone();
-            let read = tokio::task::spawn_blocking(move || {
-                let new = (Bound::Excluded(from), Bound::Included(target));
-                state.read(|view| history::read_events(view, &NamespacePath::root(), new, PUBLISH_BATCH_SIZE))
-            });
-            let page = match read.await {
-                Ok(page) => page?,
-                // The process is stopping.
-                Err(_) => return Ok(()),
-            };
+            // These rows were just written, so reading them costs less than starting a blocking thread.
+            let new = (Bound::Excluded(from), Bound::Included(target));
+            let state = &self.inner.state;
+            let page =
+                state.read(|view| history::read_events(view, &NamespacePath::root(), new, PUBLISH_BATCH_SIZE))?;
             let head = page.next.unwrap_or(target);
             let notifiers = self.inner.table.lock().publish(&page.items, head);
             notify_all(notifiers);
             if page.next.is_none() {
                 return Ok(());
             }
+            tokio::task::yield_now().await;
         }
     }
 }
