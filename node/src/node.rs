@@ -80,10 +80,10 @@ impl Node {
 
     /// Waits until the storage fails or Raft stops unexpectedly, and returns the reason.
     pub async fn wait_for_failure(&self) -> String {
-        // The server metrics change less often than the full metrics.
-        let mut metrics = self.raft.server_metrics();
+        // Raft closes all its channels when it stops. The metrics would wake this task for every message.
+        let mut votes = self.raft.watch_vote_progress();
         let stopped = async {
-            while metrics.changed().await.is_ok() {}
+            while votes.changed().await.is_ok() {}
             match &self.raft.metrics().borrow_watched().running_state {
                 Ok(()) => "raft has stopped".to_owned(),
                 Err(fatal) => format!("raft has stopped: {fatal}"),
