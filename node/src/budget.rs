@@ -89,15 +89,13 @@ impl MemoryBudget {
         limits::WATCHES.value.min(self.limit / (64 << 10))
     }
 
-    /// The store's cache and buffer sizes. Write buffers never exceed their default, because larger ones would lengthen
-    /// the replay after a crash.
+    /// The store's cache sizes. Its write buffers fit the smallest budget, and larger ones would lengthen the replay
+    /// after a crash.
     pub fn store_options(self) -> confman_store::Options {
         let default = confman_store::Options::default();
         confman_store::Options {
             block_cache_bytes: self.limit / 32,
             tail_cache_bytes: default.tail_cache_bytes.min(self.limit / 32),
-            state_write_buffer_bytes: default.state_write_buffer_bytes.min(self.limit / 32),
-            log_write_buffer_bytes: default.log_write_buffer_bytes.min(self.limit / 64),
             ..default
         }
     }

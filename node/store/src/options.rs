@@ -19,6 +19,9 @@
 //! **Compaction** of the state waits for twice the usual number of files. Its keys are written in random order, so each
 //! compaction rewrites most of the next level.
 //!
+//! **Small write buffers** save a tenth of a busy node's memory, compared with twice the size. They cost 4% more CPU time
+//! under constant writes to 200,000 keys.
+//!
 //! **Four background jobs** for the state allow one flush and up to three compactions. With a single compaction thread,
 //! a long compaction of large values let the other families' files pile up until RocksDB stalled writes: 366 times
 //! while writing 1 GiB.
@@ -39,10 +42,10 @@ pub struct Options {
     pub tail_cache_bytes: usize,
     /// Size of the RocksDB block cache that both databases share, in bytes. Default 32 MiB.
     pub block_cache_bytes: usize,
-    /// Size of one of the log's two write buffers, in bytes. Default 8 MiB.
+    /// Size of one of the log's two write buffers, in bytes. Default 4 MiB.
     pub log_write_buffer_bytes: usize,
     /// Total size of the state's write buffers, in bytes. A restart after a crash replays at most about this much.
-    /// Default 16 MiB.
+    /// Default 8 MiB.
     pub state_write_buffer_bytes: usize,
     /// Size at which the flusher stops adding writes to one batch, in bytes. Default 4 MiB.
     pub flush_batch_bytes: usize,
@@ -57,8 +60,8 @@ impl Default for Options {
         Self {
             tail_cache_bytes: 32 << 20,
             block_cache_bytes: 32 << 20,
-            log_write_buffer_bytes: 8 << 20,
-            state_write_buffer_bytes: 16 << 20,
+            log_write_buffer_bytes: 4 << 20,
+            state_write_buffer_bytes: 8 << 20,
             flush_batch_bytes: 4 << 20,
             read_batch_bytes: 1 << 20,
             floor_lag_ms: 100,
