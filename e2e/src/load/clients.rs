@@ -3,6 +3,7 @@
 use anyhow::Context as _;
 
 use super::drive::drive;
+use super::etcd::{EtcdClient, LocalEtcd};
 use super::http::{ConfmanClient, Operation, RequestGenerator};
 use super::http2::{Http2Client, SharedConnection};
 use super::namespaces::{self, DIRECT_NAMESPACE};
@@ -15,7 +16,7 @@ const MAX_FILL_BYTES_IN_FLIGHT: usize = 16 << 20;
 
 /// Returns the nodes that each client connects to: one each, or all of them if there are fewer clients than nodes, so
 /// that the result does not depend on which node a client gets.
-pub(super) fn assign_nodes(clients: usize, nodes: usize) -> Vec<Vec<usize>> {
+fn assign_nodes(clients: usize, nodes: usize) -> Vec<Vec<usize>> {
     let client_nodes = |client| {
         if clients < nodes {
             (0..nodes).collect()
@@ -85,6 +86,23 @@ pub(super) async fn open_http2_clients(
     };
     let assigned = assign_nodes(clients, nodes);
     Ok(assigned.into_iter().enumerate().map(client).collect())
+}
+
+pub(super) fn open_etcd_clients(cluster: &LocalEtcd, clients: usize, work: Workload) -> Vec<Vec<EtcdClient>> {
+    let nodes = cluster.processes().len();
+    let connect = |(client, client_nodes): (usize, Vec<usize>)| {
+        // Connections are assigned to nodes round-robin; the clients of a node share its connections.
+        let connection = |node| cluster.client(client / nodes * nodes + node, work);
+        client_nodes.into_iter().map(connection).collect()
+    };
+    let assigned = assign_nodes(clients, nodes);
+    assigned.into_iter().enumerate().map(connect).collect()
+}
+
+pub(super) async fn fill_etcd(load: &LoadOptions, cluster: &LocalEtcd) -> anyhow::Result<()> {
+    let fillers = open_etcd_clients(cluster, FILL_CLIENTS, load.work(Operation::Put));
+    drive(fill_plan(load.keys), fillers, 0).await.context("fill etcd")?;
+    Ok(())
 }
 
 pub(super) async fn open_publishers(

@@ -6,12 +6,12 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::bare;
-use super::clients::{assign_nodes, fill, open_clients, open_http2_clients, open_publishers};
+use super::clients::{fill, fill_etcd, open_clients, open_etcd_clients, open_http2_clients, open_publishers};
 use super::drive::{Client, Measurement, Plan, drive};
 use super::etcd::LocalEtcd;
 use super::http::{ConfmanClient, Operation, RequestGenerator};
 use super::namespaces::DIRECT_NAMESPACE;
-use super::options::{FILL_CLIENTS, MAX_OPERATIONS, fill_plan};
+use super::options::MAX_OPERATIONS;
 pub use super::options::{LoadOptions, Target};
 use super::report::{self, Memory, Report, Row};
 pub use crate::compat::load_compare::*;
@@ -155,20 +155,9 @@ impl Findings {
     }
 
     async fn measure_etcd(&mut self, load: &LoadOptions, tasks: &[Task], dir: &Path) -> anyhow::Result<()> {
-        let nodes = usize::from(load.nodes);
-        let cluster = LocalEtcd::start(&load.etcd, dir, nodes).await?;
+        let cluster = LocalEtcd::start(&load.etcd, dir, usize::from(load.nodes)).await?;
         let idle_kib = max_memory_kib(cluster.processes(), |memory| memory.now_kib);
-        let open = |clients: usize, operation| -> Vec<Vec<_>> {
-            let connect = |(client, client_nodes): (usize, Vec<usize>)| {
-                // Connections are assigned to nodes round-robin; the clients of a node share its connections.
-                let connection = |node| cluster.client(client / nodes * nodes + node, load.work(operation));
-                client_nodes.into_iter().map(connection).collect()
-            };
-            let assigned = assign_nodes(clients, nodes);
-            assigned.into_iter().enumerate().map(connect).collect()
-        };
-        let fillers = open(FILL_CLIENTS, Operation::Put);
-        drive(fill_plan(load.keys), fillers, 0).await.context("fill etcd")?;
+        fill_etcd(load, &cluster).await?;
         // etcd has one protocol, so tasks that differ only in theirs are measured once.
         let mut measured = BTreeSet::new();
         for task in tasks.iter().copied() {
@@ -179,7 +168,7 @@ impl Findings {
             };
             for clients in load.client_counts(default_clients) {
                 if measured.insert((name, clients)) {
-                    let opened = open(clients, operation);
+                    let opened = open_etcd_clients(&cluster, clients, load.work(operation));
                     self.run(report::ETCD, name, load.plan(clients), opened).await?;
                 }
             }

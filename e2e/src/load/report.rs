@@ -245,7 +245,7 @@ pub(super) fn median(figures: impl Iterator<Item = f64>) -> Option<f64> {
 }
 
 /// Divides within each round first, because the machine's speed drifts between rounds.
-fn median_ratio(ours: &[f64], theirs: &[f64]) -> Option<f64> {
+pub(super) fn median_ratio(ours: &[f64], theirs: &[f64]) -> Option<f64> {
     median(ours.iter().zip(theirs).map(|(own, other)| own / other))
 }
 
