@@ -25,6 +25,9 @@ const BUFFER_SIZES: BufferSizes = BufferSizes {
     per_scope: 32,
 };
 const PUBLISH_BATCH_SIZE: usize = 256;
+/// The events of this many new log entries are still in memory, and reading them costs less than starting a blocking
+/// thread. A larger gap, as after a snapshot, may have to be read from disk.
+const MAX_INLINE_ENTRIES: u64 = 16;
 const MAX_SCAN_ROWS: usize = 256;
 /// Maximum changes returned by one catch-up scan, which bounds the memory that a stalled watcher holds.
 const MAX_SCAN_CHANGES: usize = 16;
@@ -184,11 +187,15 @@ impl Feed {
                 }
                 table.head()
             };
-            // These rows were just written, so reading them costs less than starting a blocking thread.
-            let new = (Bound::Excluded(from), Bound::Included(target));
-            let state = &self.inner.state;
-            let page =
-                state.read(|view| history::read_events(view, &NamespacePath::root(), new, PUBLISH_BATCH_SIZE))?;
+            let read_page = move |state: &StateReader| {
+                let new = (Bound::Excluded(from), Bound::Included(target));
+                state.read(|view| history::read_events(view, &NamespacePath::root(), new, PUBLISH_BATCH_SIZE))
+            };
+            let page = if target.index.saturating_sub(from.index) <= MAX_INLINE_ENTRIES {
+                read_page(&self.inner.state)?
+            } else {
+                self.read_blocking(read_page).await?
+            };
             let head = page.next.unwrap_or(target);
             let notifiers = self.inner.table.lock().publish(&page.items, head);
             notify_all(notifiers);

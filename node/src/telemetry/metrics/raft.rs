@@ -154,18 +154,17 @@ fn state_name(state: ServerState) -> &'static str {
 
 impl super::Metrics {
     pub(crate) async fn count_leader_changes(self, raft: Raft, stop: CancellationToken) {
-        let mut votes = raft.watch_vote_progress();
+        let mut metrics = raft.server_metrics();
         let mut last_leader = None;
         loop {
-            let granted = votes.get().filter(|vote| vote.committed);
-            let leader = granted.map(|vote| vote.leader_id.node_id);
+            let leader = metrics.borrow_watched().current_leader;
             if let Some(leader) = leader
                 && last_leader.replace(leader) != Some(leader)
             {
                 self.inner.raft.leader_changes.inc();
             }
             tokio::select! {
-                changed = votes.changed() => if changed.is_err() { return },
+                changed = metrics.changed() => if changed.is_err() { return },
                 () = stop.cancelled() => return,
             }
         }
