@@ -6,6 +6,7 @@ use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{RequesterStatement, ReviewStatement};
 use confman_crds::{PublishRequestSpec, PublishRequestStatus, RequestedBy, Review};
 use confman_translate::{self as translate, FieldError, check_depth};
+use futures::FutureExt as _;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::admission::Operation;
 use serde::Deserialize;
@@ -137,13 +138,13 @@ pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<
             continue;
         }
         validate("spec.namespaceRef", &old.spec.namespace_ref)?;
-        let (decision, cluster) = tokio::join!(
-            check_review(admission, request, &old, review, previous),
-            admission
-                .lookup
-                .cluster_of_namespace(&request.namespace, &old.spec.namespace_ref.name),
-        );
-        let statement = build_review_statement(request, &old, review, decision?, cluster?)?;
+        let lookup = admission
+            .lookup
+            .cluster_of_namespace(&request.namespace, &old.spec.namespace_ref.name);
+        // A denial of the review comes before an error of the lookup, and does not wait for it.
+        let (decision, cluster) =
+            tokio::try_join!(check_review(admission, request, &old, review, previous), lookup.map(Ok))?;
+        let statement = build_review_statement(request, &old, review, decision, cluster?)?;
         patch.push(stamp_review(admission, request, index, statement)?);
     }
     Ok(patch)

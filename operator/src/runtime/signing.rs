@@ -82,7 +82,7 @@ impl<'a> StampSigner<'a> {
     }
 
     /// Admission checks the admission policies before it signs. That takes a request for each, so the operator repeats
-    /// the check only to explain a failure.
+    /// the check only if it knows of a violation, or admission fails.
     async fn ask_admission(&self, mac: &[u8]) -> Result<CommandResult<SignResponse>, Error> {
         if self.context.guards.violation_in(&self.namespace).is_some() {
             self.require_enforced().await?;

@@ -69,8 +69,8 @@ impl AdmissionGuards {
         self.check_if_older(Duration::ZERO, client).await;
     }
 
-    /// Checks unless the latest successful check is recent. Call this before signing or relaying a stamp or a deletion,
-    /// and do neither if it fails.
+    /// Checks unless the latest successful check is recent. Call this before signing a stamp, or relaying anything that
+    /// admission has not just signed, and do neither if it fails.
     pub(crate) async fn refresh(&self, client: &Client) -> Result<(), String> {
         // The limit includes the wait for other callers, whose checks fail one after another during an outage.
         if timeout(CHECK_TIMEOUT, self.check_if_older(MAX_AGE, client)).await == Ok(true) {
