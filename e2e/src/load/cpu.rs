@@ -26,7 +26,8 @@ pub struct CpuOptions {
     /// What to measure.
     #[arg(long, value_delimiter = ',', default_value = "read,write,publish")]
     operations: Vec<Scenario>,
-    /// Also measures etcd's writes, and compares the binaries with them instead of with the first binary.
+    /// Also measures etcd's writes, and compares the binaries with them instead of with the first binary. Peak memory is
+    /// comparable only with `--operations write`.
     #[arg(long)]
     against_etcd: bool,
     #[command(flatten)]

@@ -128,8 +128,8 @@ impl Bench {
         millis_between(sent, self.projection_watch.find(&marker).await.arrived)
     }
 
-    /// Runs `rounds` rounds, whose requests are named after `label` and wait `review_time` for their approval. Returns
-    /// the report.
+    /// Runs `rounds` rounds, whose requests are named after `label`. Each approval follows a pause of `review_time`.
+    /// Returns the report.
     async fn run(&mut self, label: &str, rounds: u32, review_time: Duration) -> String {
         let (mut samples, mut calls) = (Samples::default(), Calls::default());
         for round in 0..rounds {
@@ -145,11 +145,12 @@ impl Bench {
             calls.add_window(&before, &after);
 
             samples.plain_event.push(self.time_plain_patch(&value).await);
+            sleep(review_time).await;
             let until_projected = self.time_projection(&projected, &projected_digest).await;
             samples.projection_event.push(until_projected);
         }
         let tables = [samples.latency_table(), samples.hop_table(), calls.table(rounds)].join("\n");
-        format!("\n{rounds} approvals, each {review_time:?} after its request:\n\n{tables}")
+        format!("\n{rounds} approvals, each after {review_time:?} without any:\n\n{tables}")
     }
 }
 
@@ -218,7 +219,7 @@ async fn measure_approval_latency() {
     let mut bench = Box::pin(Bench::start()).await;
     Box::pin(bench.run("warm-up", WARM_UP_ROUNDS, SETTLING_TIME)).await;
     let busy = Box::pin(bench.run("busy", rounds, SETTLING_TIME)).await;
-    let idle = Box::pin(bench.run("idle", rounds.div_ceil(4), IDLE_TIME)).await;
+    let idle = Box::pin(bench.run("idle", rounds.div_ceil(5), IDLE_TIME)).await;
     let report = format!(
         "{busy}{idle}\nCalls count from just before an approval until shortly after it, so they include its status \
          writes and some periodic work.\n"

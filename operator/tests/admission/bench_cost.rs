@@ -108,11 +108,7 @@ async fn run(sizes: &[usize], idle_time: Duration) {
         let (creation, ()) = tokio::join!(compare_pod_creation(&teams[0], &plain), sleep(SETTLING_TIME));
         print_row(size, "Creating a pod, onboarded against plain", &creation);
         let (rate, details) = Box::pin(calls::measure(admin, idle_time)).await;
-        print_row(
-            size,
-            "Idle API calls, without leases and guards",
-            &format!("{rate:.2} a second"),
-        );
+        print_row(size, "Idle API calls, without leases", &format!("{rate:.2} a second"));
         print_row(size, &format!("Calls in {idle_time:?}, with Kubernetes' own"), &details);
 
         let peak = installation.operator.memory().peak_kib / 1024;
