@@ -25,9 +25,6 @@ const BUFFER_SIZES: BufferSizes = BufferSizes {
     per_scope: 32,
 };
 const PUBLISH_BATCH_SIZE: usize = 256;
-/// The events of this many new log entries are still in memory, and reading them costs less than starting a blocking
-/// thread. A larger gap, as after a snapshot, may have to be read from disk.
-const MAX_INLINE_ENTRIES: u64 = 16;
 const MAX_SCAN_ROWS: usize = 256;
 /// Maximum changes returned by one catch-up scan, which bounds the memory that a stalled watcher holds.
 const MAX_SCAN_CHANGES: usize = 16;
@@ -187,14 +184,15 @@ impl Feed {
                 }
                 table.head()
             };
-            let read_page = move |state: &StateReader| {
+            let state = self.inner.state.clone();
+            let read = tokio::task::spawn_blocking(move || {
                 let new = (Bound::Excluded(from), Bound::Included(target));
                 state.read(|view| history::read_events(view, &NamespacePath::root(), new, PUBLISH_BATCH_SIZE))
-            };
-            let page = if target.index.saturating_sub(from.index) <= MAX_INLINE_ENTRIES {
-                read_page(&self.inner.state)?
-            } else {
-                self.read_blocking(read_page).await?
+            });
+            let page = match read.await {
+                Ok(page) => page?,
+                // The process is stopping.
+                Err(_) => return Ok(()),
             };
             let head = page.next.unwrap_or(target);
             let notifiers = self.inner.table.lock().publish(&page.items, head);
@@ -202,7 +200,6 @@ impl Feed {
             if page.next.is_none() {
                 return Ok(());
             }
-            tokio::task::yield_now().await;
         }
     }
 }
