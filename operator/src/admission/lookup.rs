@@ -68,8 +68,7 @@ impl AdmissionRequest<'_> {
     }
 }
 
-/// The admission handlers' client for the API server. It has no cache, so a stamp is never based on stale data. Names
-/// become part of the request path, so callers must validate the spec first, except for `get_object`.
+/// The admission handlers' client for the API server. It has no cache, so a stamp is never based on stale data.
 #[derive(Clone)]
 pub struct ApiServerLookup {
     pub(super) client: Client,
@@ -83,9 +82,20 @@ impl ApiServerLookup {
         Self { client, own_namespace }
     }
 
-    /// Gets an object, or `None` if it is missing or unparsable. Accepts untrusted names: an invalid name gives `None`
-    /// and never reaches the request path.
+    /// Gets an object, or `None` if it is missing or unparsable. Accepts untrusted names.
     pub async fn get_object<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denial>
+    where
+        K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
+    {
+        match self.get_by_name(kubernetes_namespace, name).await {
+            // The webhook never admits an unparsable object, so treat one as missing.
+            Err(kube::Error::SerdeError(_)) => Ok(None),
+            found => found.map_err(|error| to_lookup_denial(&error)),
+        }
+    }
+
+    /// Names become part of the request path, so an invalid one gives `None` without a request.
+    async fn get_by_name<K>(&self, kubernetes_namespace: &str, name: &str) -> kube::Result<Option<K>>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
     {
@@ -93,11 +103,7 @@ impl ApiServerLookup {
             return Ok(None);
         }
         let api = Api::<K>::namespaced(self.client.clone(), kubernetes_namespace);
-        match api.get_opt(name).await {
-            // The webhook never admits an unparsable object, so treat one as missing.
-            Err(kube::Error::SerdeError(_)) => Ok(None),
-            found => found.map_err(|error| to_lookup_denial(&error)),
-        }
+        api.get_opt(name).await
     }
 
     /// Lists the `ConfigNamespace`s that are not being deleted. Accepts an untrusted name.
@@ -171,8 +177,8 @@ impl ApiServerLookup {
     }
 
     async fn get_config_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<ConfigNamespace, Denial> {
-        let api = Api::<ConfigNamespace>::namespaced(self.client.clone(), kubernetes_namespace);
-        let found = api.get_opt(name).await.map_err(|error| to_lookup_denial(&error))?;
+        let response = self.get_by_name::<ConfigNamespace>(kubernetes_namespace, name).await;
+        let found = response.map_err(|error| to_lookup_denial(&error))?;
         found.ok_or_else(|| {
             Denial::conflict(format!(
                 "spec.namespaceRef.name: there is no ConfigNamespace {name} in Kubernetes namespace \
@@ -189,8 +195,8 @@ impl ApiServerLookup {
     ) -> Result<TargetCluster, Denial> {
         let kubernetes_namespace = reference.namespace.as_deref().unwrap_or(kubernetes_namespace);
         let name = &reference.name;
-        let api = Api::<ConfmanCluster>::namespaced(self.client.clone(), kubernetes_namespace);
-        let found = api.get_opt(name).await.map_err(|error| to_lookup_denial(&error))?;
+        let response = self.get_by_name::<ConfmanCluster>(kubernetes_namespace, name).await;
+        let found = response.map_err(|error| to_lookup_denial(&error))?;
         let cluster = found.ok_or_else(|| {
             Denial::conflict(format!(
                 "spec.clusterRef.name: there is no ConfmanCluster {name} in Kubernetes namespace \
@@ -259,4 +265,32 @@ pub(super) fn to_lookup_denial(error: &kube::Error) -> Denial {
     Denial::internal(format!(
         "admission cannot read from the Kubernetes API server: {error}; try again"
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use http::{Request, Response};
+    use kube::client::Body;
+    use serde_json::json;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn invalid_name_is_missing_without_a_request() {
+        let failing = tower::service_fn(|_: Request<Body>| async {
+            Response::builder().status(500).body(Body::from(Vec::new()))
+        });
+        let lookup = ApiServerLookup::new(Client::new(failing, "default"));
+        for (name, is_missing) in [("shop", false), ("shop/status", true), ("shop?watch=true", true)] {
+            let mut results = vec![lookup.cluster_of_namespace("team", name).await];
+            for reference in [json!({"name": name}), json!({"name": "demo", "namespace": name})] {
+                let reference = serde_json::from_value(reference).expect("a reference");
+                results.push(lookup.resolve_cluster("team", &reference).await);
+            }
+            for result in results {
+                let denial = result.expect_err("nothing is found");
+                assert_eq!(denial.is_conflict(), is_missing, "{name}");
+            }
+        }
+    }
 }

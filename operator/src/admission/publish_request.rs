@@ -137,7 +137,6 @@ pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<
             patch.push(kept);
             continue;
         }
-        validate("spec.namespaceRef", &old.spec.namespace_ref)?;
         let lookup = admission
             .lookup
             .cluster_of_namespace(&request.namespace, &old.spec.namespace_ref.name);
