@@ -391,7 +391,7 @@ bench-fanout: prepare ## Measure one publish to many ConfigMaps, and many new na
 bench-approval: prepare ## Time an approval until a watch has the value, against a plain ConfigMap and, as root, its mounted file (ROUNDS=51; release build, or CONFMAN_BINARIES=DIR)
 	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" e2e/scripts/release build confman-operator)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
-	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/release))" ROUNDS=$(or $(ROUNDS),51) \
+	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/release))" \
 	cargo test --workspace --locked --quiet --test admission -- --ignored --nocapture bench_approval
 	@if [[ $$EUID -eq 0 ]]; then $(STEP) "a mounted file on real pods" e2e/scripts/bench-mounted-file; \
 	else echo "skipped, needs root: e2e/scripts/bench-mounted-file"; fi
