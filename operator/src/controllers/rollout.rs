@@ -105,6 +105,8 @@ async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>, resting:
     let Some(result) = context.tenure.run_or_drop(work).await else {
         return Ok(Action::requeue(MIN_REQUEUE_DELAY));
     };
+    // A projection can begin and end between two sweeps, or end while this reconcile writes one of its copies.
+    context.projections.note_originals(&cached);
     context
         .metrics
         .record_reconcile(ControllerKind::Rollout, result.is_ok(), started.elapsed());

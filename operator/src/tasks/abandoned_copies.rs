@@ -8,10 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_crds::{CANARY_LABEL, ConfigNamespace};
 use confman_translate::config_map::copies::CopyKind;
-use confman_translate::config_map::standing::{accepted_projections, has_deployer};
+use confman_translate::config_map::standing::{has_deployer, is_projected};
 use confman_translate::pod_template;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
 use kube::api::ListParams;
+use kube::runtime::reflector::ObjectRef;
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
@@ -27,9 +28,6 @@ use crate::runtime::deletion;
 /// What one sweep leaves for the next.
 #[derive(Default)]
 pub(super) struct AbandonedCopies {
-    /// The Kubernetes namespace, owner and name of each `ConfigMap` that may have copies. The end of its projection shows even
-    /// while its cluster cannot release a claim.
-    originals: BTreeSet<[String; 3]>,
     /// The Kubernetes namespaces to look at, each with the copies whose pods remain to be evicted.
     pending: BTreeMap<String, BTreeSet<String>>,
     has_surveyed: bool,
@@ -64,17 +62,18 @@ impl AbandonedCopies {
     }
 
     fn note_ended_projections(&mut self, context: &Context) {
-        let mut current = BTreeSet::new();
-        for owner in context.stores().namespaces.state_filter(may_have_copies) {
-            let (namespace, name) = (owner.namespace().unwrap_or_default(), owner.name_any());
-            for projection in accepted_projections(&owner) {
-                current.insert([namespace.clone(), name.clone(), projection.config_map_name.clone()]);
+        let owners = &context.stores().namespaces;
+        for owner in owners.state_filter(may_have_copies) {
+            context.projections.note_originals(&owner);
+        }
+        context.projections.originals.lock().retain(|[namespace, owner, name]| {
+            let owner = owners.get(&ObjectRef::new(owner).within(namespace));
+            let is_current = owner.is_some_and(|owner| is_projected(&owner, name));
+            if !is_current {
+                self.note_deletion_in(namespace.clone());
             }
-        }
-        for [namespace, ..] in &self.originals - &current {
-            self.note_deletion_in(namespace);
-        }
-        self.originals = current;
+            is_current
+        });
     }
 
     /// Pods can keep a copy for longer than an operator runs. Only pod admission gives them one, which needs a label.

@@ -39,9 +39,16 @@ fn manifest(text: &str) -> ConfigMap {
     serde_json::from_value(manifest).expect("a ConfigMap")
 }
 
+async fn empty_cluster() -> World {
+    World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await
+}
+
 /// Applies the `ConfigMap` and a namespace with `spec` to an empty cluster, as after a rebuild from Git.
-async fn install(mut spec: Value) -> World {
-    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+async fn install(spec: Value) -> World {
+    Box::pin(install_in(empty_cluster().await, spec)).await
+}
+
+async fn install_in(world: World, mut spec: Value) -> World {
     let mut map = manifest(&file(80, 1));
     map.annotations_mut()
         .insert("confman.io/adopt".to_owned(), "payments".to_owned());
@@ -261,8 +268,12 @@ async fn assert_copies_follow_until_unused(world: &World) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn copies_are_released_with_their_projection() {
-    let world = Box::pin(install(json!({}))).await;
+async fn copies_are_released_with_a_projection_that_ends_before_the_next_sweep() {
+    let world = empty_cluster().await;
+    // Only a sweep sets this gauge.
+    let swept = r#"confman_operator_objects{kind="ConfmanCluster",state="Ready"} 1"#;
+    world.operator().wait_metric(swept).await;
+    let world = Box::pin(install_in(world, json!({}))).await;
     create_copies(&world).await;
     world
         .change_namespace("payments", "platform", json!({"projections": []}))

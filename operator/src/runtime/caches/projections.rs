@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use confman_crds::{ConfigNamespace, DeletionPolicy, Projection};
+use confman_translate::config_map::standing::accepted_projections;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 use parking_lot::Mutex;
@@ -23,6 +24,9 @@ pub(crate) struct ProjectionCache {
     pub(crate) synced: UidMap<Arc<tokio::sync::Mutex<SyncedConfigMaps>>>,
     /// For each Kubernetes namespace whose `ConfigMap`s are being watched.
     pub(crate) owners: Arc<Mutex<BTreeMap<String, OwnerIndex>>>,
+    /// The Kubernetes namespace, owner and name of each `ConfigMap` that may have copies. The end of its projection shows even
+    /// while its cluster cannot release a claim.
+    pub(crate) originals: Arc<Mutex<BTreeSet<[String; 3]>>>,
 }
 
 /// The projections without a rollout that the last reconcile found to be in effect, having checked that the object
@@ -52,6 +56,15 @@ impl ProjectionCache {
             .synced
             .update(&object.uid().unwrap_or_default(), |lock| Arc::clone(lock));
         lock.lock_owned().await
+    }
+
+    /// Records that the accepted projections of `owner` may have copies, so that these are released when the projections end.
+    pub(crate) fn note_originals(&self, owner: &ConfigNamespace) {
+        let (namespace, name) = (owner.namespace().unwrap_or_default(), owner.name_any());
+        let mut originals = self.originals.lock();
+        for projection in accepted_projections(owner) {
+            originals.insert([namespace.clone(), name.clone(), projection.config_map_name.clone()]);
+        }
     }
 
     /// Returns the names of the `ConfigMap`s whose owner annotation names `object`, or `None` if they are not watched.
