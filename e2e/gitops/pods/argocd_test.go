@@ -80,7 +80,7 @@ spec:
   destinations: [{server: "*", namespace: "*"}]
   clusterResourceWhitelist: [{group: "*", kind: "*"}]
 `, rand.Text()))
-	t.run(t.command("kubectl", "apply", "--server-side", "--field-manager=confman", "-f", "../../../manifests/gitops/argocd/health.yaml"))
+	t.run(t.command("kubectl", "-n", "argocd", "patch", "configmap", "argocd-cm", "--patch-file", "../../../manifests/gitops/argocd/health.yaml"))
 }
 
 func startArgoCD(t *team) {

@@ -1,11 +1,12 @@
-# How healthy our objects are, for Argo CD:
-#   kubectl apply --server-side --field-manager=confman -f manifests/gitops/argocd/health.yaml
-# Adds four entries to Argo CD's own ConfigMap and touches no other. One script serves all kinds.
-apiVersion: v1
+# Argo CD's health checks for Confman's objects: a patch that adds four keys to argocd-cm. One script serves all kinds.
+#   kubectl -n argocd patch configmap argocd-cm --patch-file manifests/gitops/argocd/health.yaml
+# With Kustomize, list a copy under `patches`, with `target: {kind: ConfigMap, name: argocd-cm}`.
+# With Helm, put the entries of `data` under the argo-cd chart's `configs.cm`; docs/guides/gitops.md has the commands.
+#
+# Do not add an apiVersion. Without one, kubectl refuses to apply this patch, which would erase Argo CD's own settings.
 kind: ConfigMap
 metadata:
   name: argocd-cm
-  namespace: argocd
 data:
   resource.customizations.health.confman.io_PublishRequest: &health |
     local status = obj.status or {}
