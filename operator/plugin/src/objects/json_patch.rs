@@ -10,6 +10,7 @@ use crate::output::suggestion::shell_quote;
 /// Manages what the plugin sets on the objects of a team. Flux removes the fields of every manager whose name begins with
 /// `kubectl`, as the default does.
 pub(crate) const FIELD_MANAGER: &str = "confman";
+const ANNOTATIONS: &str = "/metadata/annotations";
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct JsonPatch {
@@ -20,6 +21,7 @@ pub(crate) struct JsonPatch {
     /// `None` for the default, which Confman's own objects keep, so that Git still decides their whole spec.
     pub(crate) field_manager: Option<&'static str>,
     resource_version: Option<String>,
+    had_annotations: bool,
 }
 
 impl JsonPatch {
@@ -37,11 +39,16 @@ impl JsonPatch {
             name: object.name_any(),
             operations,
             resource_version: object.resource_version(),
+            had_annotations: !object.annotations().is_empty(),
         })
     }
 
     /// The command may run much later, so its `test` operations guard it rather than the object's version.
     pub(crate) fn command(&self) -> String {
+        // The first annotation is added with the whole map, which would replace any that were added meanwhile.
+        let adds_map = !self.had_annotations && self.operations.iter().any(|it| it["path"] == ANNOTATIONS);
+        let guard = adds_map.then(|| test(ANNOTATIONS, Value::Null));
+        let operations: Vec<&Value> = guard.iter().chain(&self.operations).collect();
         format!(
             "kubectl -n {} patch {} {}{} --type json -p {}",
             shell_quote(&self.namespace),
@@ -50,7 +57,7 @@ impl JsonPatch {
             self.field_manager
                 .map(|name| format!(" --field-manager {name}"))
                 .unwrap_or_default(),
-            shell_quote(&json!(self.operations).to_string())
+            shell_quote(&json!(operations).to_string())
         )
     }
 
@@ -82,7 +89,7 @@ pub(crate) fn test(path: &str, value: impl Serialize) -> Value {
 
 pub(crate) fn set_annotation(object: &impl Resource, name: &str, value: &str) -> Value {
     if object.annotations().is_empty() {
-        return add("/metadata/annotations", json!({name: value}));
+        return add(ANNOTATIONS, json!({name: value}));
     }
     add(&annotation_path(name), value)
 }
@@ -92,5 +99,24 @@ pub(crate) fn remove_annotation(name: &str) -> Value {
 }
 
 fn annotation_path(name: &str) -> String {
-    format!("/metadata/annotations/{}", name.replace('/', "~1"))
+    format!("{ANNOTATIONS}/{}", name.replace('/', "~1"))
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::ConfigMap;
+
+    use super::*;
+
+    #[test]
+    fn printed_patch_keeps_annotations_that_were_added_since() {
+        let read = ConfigMap::default();
+        let patch = JsonPatch::new(&read, vec![set_annotation(&read, "confman.io/adopt", "shop")]);
+        let command = patch.expect("a patch").command();
+        let (_, printed) = command.split_once(" -p ").expect("a patch");
+        let printed: json_patch::Patch = serde_json::from_str(printed.trim_matches('\'')).expect("JSON");
+
+        let mut changed = json!({"metadata": {"annotations": {"meta.helm.sh/release-name": "shop"}}});
+        assert!(json_patch::patch(&mut changed, &printed).is_err(), "{changed}");
+    }
 }
