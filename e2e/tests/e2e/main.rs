@@ -1,5 +1,6 @@
 //! Black-box tests in one binary, to link once. `tests/chaos.rs` is separate because it needs the machine to itself.
 
+mod argocd_cm;
 mod canaries;
 mod charts;
 mod disasters;
