@@ -24,6 +24,8 @@ mod idempotency;
 mod inheritance;
 mod journal;
 mod permission;
+mod proposed_text;
+mod refusal;
 mod request_status;
 mod settings_history;
 mod staging;
@@ -96,8 +98,8 @@ fn to_transition<E>(result: Result<StateUpdate, ApplyError<E>>) -> Result<Transi
             result: Ok(outcome),
             changes,
         }),
-        Err(ApplyError::Rejected(rejection)) => Ok(Transition {
-            result: Err(rejection),
+        Err(ApplyError::Rejected(refusal)) => Ok(Transition {
+            result: Err(refusal.rejection),
             changes: Vec::new(),
         }),
         Err(ApplyError::Storage(fault)) => Err(fault),
@@ -118,7 +120,7 @@ pub fn dry_run<V: StateView>(
     context.is_dry_run = true;
     match commands::dispatch(&context, &proposal.command) {
         Ok(update) => Ok(Ok(update.outcome)),
-        Err(ApplyError::Rejected(rejection)) => Ok(Err(rejection)),
+        Err(ApplyError::Rejected(refusal)) => Ok(Err(refusal.rejection)),
         Err(ApplyError::Storage(fault)) => Err(fault),
     }
 }

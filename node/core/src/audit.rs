@@ -6,7 +6,6 @@ mod erased;
 mod kind;
 mod opaque;
 mod sentence;
-pub(crate) mod wording;
 
 use std::collections::BTreeSet;
 

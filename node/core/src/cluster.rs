@@ -110,6 +110,7 @@ impl ClusterRecord {
     }
 
     /// Returns whether the cluster's version has `feature`.
+    #[cfg(not(test))]
     pub const fn has(&self, feature: Feature) -> bool {
         feature.is_in(self.version)
     }

@@ -3,10 +3,22 @@
 //! Old log entries must replay to the same state, so code asks `has(Feature::…)` before it applies a newer rule. The
 //! older rule stays in a function or module called `legacy`.
 
+#[cfg(test)]
+mod tests;
+
 /// A set of commands or rules that applies from one cluster version on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(test, derive(strum::VariantArray))]
 #[non_exhaustive]
 pub enum Feature {
+    /// A schema can refer to stored schemas.
+    SchemaReferences,
+    /// A new cluster needs an identity preset.
+    IdentityPresets,
+    /// A stamp key can be retired, and a stamp whose request is still open outlasts its key.
+    RetiredStampKeys,
+    /// The safeguards label describes rollouts, and weakening one needs approval.
+    Safeguards,
     /// Rules apply to effective views rather than to a namespace's own keys.
     EffectiveViews,
     /// There are approver rules, forges and approvals through pull requests.
@@ -124,7 +136,8 @@ impl Feature {
     /// The first cluster version that has this feature.
     pub const fn version(self) -> u16 {
         match self {
-            Self::EffectiveViews | Self::ReviewRules | Self::Collaboration => 3,
+            Self::SchemaReferences | Self::IdentityPresets | Self::RetiredStampKeys => 2,
+            Self::Safeguards | Self::EffectiveViews | Self::ReviewRules | Self::Collaboration => 3,
             Self::ReleaseWithdraws
             | Self::ComposableSettings
             | Self::SettingsHistory
@@ -172,6 +185,8 @@ impl Feature {
         }
     }
 
+    /// Tests have their own, which can remove a gate.
+    #[cfg(not(test))]
     pub(crate) const fn is_in(self, cluster_version: u16) -> bool {
         cluster_version >= self.version()
     }

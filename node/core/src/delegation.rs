@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::ids::NamespacePath;
+use crate::stored_text::{self, StoredText};
 
 /// Delegated paths by Kubernetes namespace. An object there may declare these paths and their descendants, provided
 /// that its author also has the required role.
@@ -33,12 +34,16 @@ impl Delegations {
 
     /// Describes each delegation in `self` that `others` does not cover.
     pub fn describe_additions<'a>(&'a self, others: &'a Self) -> impl Iterator<Item = String> + 'a {
+        self.additions(others).map(String::from)
+    }
+
+    pub(crate) fn additions<'a>(&'a self, others: &'a Self) -> impl Iterator<Item = StoredText> + 'a {
         let pairs = self
             .iter()
             .flat_map(|(namespace, paths)| paths.iter().map(move |path| (namespace, path)));
         pairs
             .filter(|(namespace, path)| !others.covers(namespace, path))
-            .map(|(namespace, path)| format!("Kubernetes namespace {namespace} may declare {path}"))
+            .map(|(namespace, path)| stored_text::path_delegated(namespace, path))
     }
 
     fn covers(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::ConfigKey;
 use crate::loosening::Loosening;
 use crate::setting_name::FOLDER_SEPARATOR;
+use crate::stored_text::{self, StoredText};
 
 /// The label that holds [`DeployScopes`] as JSON. Released clients keep labels, but reject unknown settings. The name is
 /// longer than any other label's may be, so nobody can have set it before it needed approval.
@@ -52,20 +53,22 @@ pub struct DeployScopes(pub BTreeMap<String, DeployScope>);
 impl DeployScopes {
     /// Parses the text of [`DEPLOYS_LABEL`], or says what is wrong with it.
     pub fn parse(text: &str) -> Result<Self, String> {
+        Self::read(text).map_err(String::from)
+    }
+
+    pub(crate) fn read(text: &str) -> Result<Self, StoredText> {
         if text.len() > MAX_LABEL_BYTES {
-            return Err(format!(
-                "the files that accept deploys take more than {MAX_LABEL_BYTES} bytes to list; use a folder"
-            ));
+            return Err(stored_text::deploy_label_too_long(MAX_LABEL_BYTES));
         }
-        let scopes: Self =
-            serde_json::from_str(text).map_err(|error| format!("{DEPLOYS_LABEL} does not list ConfigMaps: {error}"))?;
+        let scopes: Self = serde_json::from_str(text)
+            .map_err(|error| stored_text::label_lists_no_config_maps(DEPLOYS_LABEL, &error))?;
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.');
         for (name, scope) in &scopes.0 {
             if !(1..=253).contains(&name.len()) || !name.bytes().all(is_allowed) {
-                return Err(format!("{DEPLOYS_LABEL} has a name that no ConfigMap can have"));
+                return Err(stored_text::label_has_invalid_name(DEPLOYS_LABEL));
             }
             if *scope == DeployScope::default() {
-                return Err(format!("ConfigMap {name} needs a folder or files to accept deploys"));
+                return Err(stored_text::deploys_need_scope(name));
             }
         }
         Ok(scopes)
@@ -81,10 +84,10 @@ impl DeployScopes {
         for (name, scope) in &next.0 {
             let what = match self.0.get(name) {
                 Some(before) if before.includes(scope) => continue,
-                Some(_) => format!("deploys of ConfigMap {name} can change more keys without review"),
-                None => format!("deploys of ConfigMap {name} are published without review"),
+                Some(_) => stored_text::deploys_widened(name),
+                None => stored_text::deploys_accepted(name),
             };
-            loosenings.push(Loosening::with_content(&what, scope));
+            loosenings.push(Loosening::with_content(what, scope));
         }
         loosenings
     }

@@ -20,6 +20,7 @@ pub use crate::entry::Origin;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, NamespaceSettings};
 use crate::outcome::Rejection;
+use crate::stored_text;
 use crate::unsettled::Unsettled;
 use crate::value::{ConfigValue, ValueType};
 use crate::verdict::OverrideImpact;
@@ -36,10 +37,7 @@ pub const FROZEN_DESCENDANT_MESSAGE: &str = "a namespace whose values it changes
 pub fn too_many_descendants(namespace: &NamespacePath) -> Rejection {
     Rejection::InvalidField {
         field: "namespace".to_owned(),
-        detail: format!(
-            "more than {MAX_DESCENDANTS} namespaces inherit from {namespace}; set the key further down, or set inherit: \
-             false on some of them"
-        ),
+        detail: stored_text::too_many_descendants(MAX_DESCENDANTS, namespace).into(),
     }
 }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::stored_text::{self, StoredText, marks};
 use crate::sweep_record::RowId;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,12 +87,12 @@ pub enum SettingsText {
 }
 
 impl SettingsText {
-    const fn name(self) -> &'static str {
+    fn name(self) -> StoredText {
         match self {
-            Self::Description => "description",
-            Self::DisplayName => "display name",
-            Self::Tags => "tags",
-            Self::Labels => "labels",
+            Self::Description => stored_text::description(),
+            Self::DisplayName => stored_text::display_name(),
+            Self::Tags => stored_text::tags(),
+            Self::Labels => stored_text::labels(),
         }
     }
 }
@@ -99,6 +100,21 @@ impl SettingsText {
 impl Part {
     pub(crate) const fn is_in_settings(&self) -> bool {
         matches!(self, Self::Old(_) | Self::New(_))
+    }
+
+    fn describe_in(&self, id: &RowId) -> StoredText {
+        let row = id.describe();
+        match self {
+            Self::Value(key) if !matches!(id, RowId::Version(..)) => stored_text::value_in(key, &row),
+            Self::Comment if !matches!(id, RowId::Comment(..)) => stored_text::comment_of(&row),
+            Self::Value(_) | Self::Draft(_) | Self::Comment => row,
+            Self::Reason => stored_text::reason_of(&row),
+            Self::Step(index) => stored_text::comment_on_step(*index, &row),
+            Self::Old(text) => stored_text::old_text_in(&text.name(), &row),
+            Self::New(text) => stored_text::new_text_in(&text.name(), &row),
+            Self::Undo => stored_text::comment_on_undo(&row),
+            Self::Failure | Self::RolloutFailure(_) => stored_text::cause_of_failure_in(&row),
+        }
     }
 }
 
@@ -110,41 +126,33 @@ impl ErasureTarget {
     pub(crate) const fn is_place_in_settings(&self) -> bool {
         matches!(self, Self::Place { row, part } if part.is_in_settings() || matches!(row, RowId::Settings(..)))
     }
-}
 
-impl std::fmt::Display for ErasureTarget {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+    pub(crate) fn describe(&self) -> StoredText {
         match self {
             Self::Version {
                 namespace,
                 key,
                 version,
-            } => write!(formatter, "version {version} of {}", namespace.join(key)),
-            Self::Values { request_id, key: None } => write!(formatter, "the values of request {request_id}"),
+            } => stored_text::version_of(*version, &namespace.join(key)),
+            Self::Values { request_id, key: None } => stored_text::values_of(&stored_text::request_row(request_id)),
             Self::Values {
                 request_id,
                 key: Some(key),
-            } => write!(formatter, "the value of {key} in request {request_id}"),
-            Self::Reason { request_id } => write!(formatter, "the reason of request {request_id}"),
-            Self::Comment { request_id, number } => write!(formatter, "comment {number} on request {request_id}"),
+            } => stored_text::value_in(key, &stored_text::request_row(request_id)),
+            Self::Reason { request_id } => stored_text::reason_of(&stored_text::request_row(request_id)),
+            Self::Comment { request_id, number } => stored_text::comment_on(*number, request_id),
             Self::Step { request_id, index } => {
-                write!(formatter, "the comment on step {index} of request {request_id}")
+                stored_text::comment_on_step(*index, &stored_text::request_row(request_id))
             }
-            Self::Event { id } => write!(formatter, "the comment of audit event {id}"),
-            Self::Place { row, part } => match part {
-                Part::Value(key) if !matches!(row, RowId::Version(..)) => {
-                    write!(formatter, "the value of {key} in {row}")
-                }
-                Part::Comment if !matches!(row, RowId::Comment(..)) => write!(formatter, "the comment of {row}"),
-                Part::Value(_) | Part::Draft(_) | Part::Comment => write!(formatter, "{row}"),
-                Part::Reason => write!(formatter, "the reason of {row}"),
-                Part::Step(index) => write!(formatter, "the comment on step {index} of {row}"),
-                Part::Old(text) => write!(formatter, "the old {} in {row}", text.name()),
-                Part::New(text) => write!(formatter, "the new {} in {row}", text.name()),
-                Part::Undo => write!(formatter, "the comment on the undo of {row}"),
-                Part::Failure | Part::RolloutFailure(_) => write!(formatter, "the cause of a failure in {row}"),
-            },
+            Self::Event { id } => stored_text::comment_of(&stored_text::audit_event(id)),
+            Self::Place { row, part } => part.describe_in(row),
         }
+    }
+}
+
+impl std::fmt::Display for ErasureTarget {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.describe().fmt(formatter)
     }
 }
 
@@ -183,7 +191,7 @@ impl Erasure {
     pub const MAX_TARGETS: usize = 32;
     /// The limit if every target is a place.
     pub const MAX_PLACES: usize = 256;
-    pub(crate) const SUMMARY_START: &str = "erase every copy of ";
+
     /// The audit log's comment, and the node's on the request, once every copy is erased.
-    pub const FINISHED: &str = "the erasure has finished";
+    pub const FINISHED: &str = marks::ERASURE_FINISHED;
 }

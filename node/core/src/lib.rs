@@ -65,6 +65,7 @@ pub mod settings_diff;
 pub mod snapshot;
 pub mod stamp;
 pub mod state;
+mod stored_text;
 pub mod sweep;
 mod sweep_record;
 pub mod text;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
 use crate::principal::Principal;
+use crate::stored_text::{self, HasText, StoredText, marks};
 
 /// One way in which a governance change weakens the rules.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,14 +23,19 @@ pub struct Loosening {
     pub written_by: BTreeSet<Principal>,
 }
 
-impl Loosening {
-    const MAX_IN_SUMMARY: usize = 8;
-    /// The text that ends a summary from which some loosenings were left out.
-    pub const TRUNCATION_SUFFIX: &str = "see the publish request";
+impl HasText for Loosening {
+    fn text(&self) -> &str {
+        &self.what
+    }
+}
 
-    pub(crate) const fn new(what: String) -> Self {
+impl Loosening {
+    /// The text that ends a summary from which some loosenings were left out.
+    pub const TRUNCATION_SUFFIX: &str = marks::MORE_LOOSENINGS;
+
+    pub(crate) fn new(what: StoredText) -> Self {
         Self {
-            what,
+            what: what.into(),
             text: None,
             written_by: BTreeSet::new(),
         }
@@ -37,24 +43,17 @@ impl Loosening {
 
     /// Builds a loosening that replaces content, such as a schema. `text` is the new content, of which only the digest
     /// is kept.
-    pub(crate) fn with_content(what: &str, text: &impl Serialize) -> Self {
+    pub(crate) fn with_content(what: StoredText, text: &impl Serialize) -> Self {
         Self {
             text: Some(Digest::of_canonical(text)),
-            ..Self::new(what.to_owned())
+            ..Self::new(what)
         }
     }
 
     /// Joins the descriptions into one line, which is empty if there are none.
-    pub(crate) fn summarize(loosened: &[Self]) -> String {
-        let named = loosened
-            .iter()
-            .take(Self::MAX_IN_SUMMARY)
-            .map(|loosening| loosening.what.as_str());
-        let named = named.collect::<Vec<_>>().join("; ");
-        match loosened.len().saturating_sub(Self::MAX_IN_SUMMARY) {
-            0 => named,
-            more => format!("{named}; and {more} more, {}", Self::TRUNCATION_SUFFIX),
-        }
+    pub(crate) fn summarize(loosened: &[Self]) -> StoredText {
+        let descriptions: Vec<_> = loosened.iter().map(StoredText::text_of).collect();
+        stored_text::summary_of_loosenings(&descriptions)
     }
 
     /// Sets the authors of each loosening in `loosened`, which `author` requests now.
@@ -88,13 +87,20 @@ mod tests {
         names.iter().map(|name| Principal::user(name)).collect()
     }
 
+    fn loosening(what: &str) -> Loosening {
+        Loosening {
+            what: what.to_owned(),
+            text: None,
+            written_by: BTreeSet::new(),
+        }
+    }
+
     fn authors(loosened: &[Loosening]) -> Vec<BTreeSet<Principal>> {
         loosened.iter().map(|each| each.written_by.clone()).collect()
     }
 
     #[test]
     fn loosening_keeps_author_when_others_resubmit_it() {
-        let loosening = |what: &str| Loosening::new(what.to_owned());
         let first = Loosening::assign_authors(vec![loosening("zoe")], &[], &people(&["ann"]));
         let second = Loosening::assign_authors(vec![loosening("yan"), loosening("zoe")], &first, &people(&["amy"]));
         assert_eq!(authors(&second), [people(&["amy"]), people(&["ann"])]);
@@ -106,7 +112,12 @@ mod tests {
 
     #[test]
     fn edited_content_is_attributed_to_every_editor() {
-        let schema = |text: &str| vec![Loosening::with_content("schema", &text)];
+        let schema = |text: &str| {
+            vec![Loosening::with_content(
+                StoredText::text_of(&loosening("schema")),
+                &text,
+            )]
+        };
         let first = Loosening::assign_authors(schema("one"), &[], &people(&["ann"]));
         let same = Loosening::assign_authors(schema("one"), &first, &people(&["amy"]));
         assert_eq!(authors(&same), [people(&["ann"])]);
@@ -116,10 +127,10 @@ mod tests {
 
     #[test]
     fn summary_lists_first_eight_and_counts_rest() {
-        let all: Vec<_> = (1..=10).map(|number| Loosening::new(number.to_string())).collect();
-        assert_eq!(Loosening::summarize(&[]), "");
-        assert_eq!(Loosening::summarize(&all[..2]), "1; 2");
-        let all = Loosening::summarize(&all);
+        let all: Vec<_> = (1..=10).map(|number| loosening(&number.to_string())).collect();
+        assert_eq!(Loosening::summarize(&[]).as_str(), "");
+        assert_eq!(Loosening::summarize(&all[..2]).as_str(), "1; 2");
+        let all = Loosening::summarize(&all).to_string();
         assert_eq!(all, "1; 2; 3; 4; 5; 6; 7; 8; and 2 more, see the publish request");
     }
 }

@@ -4,15 +4,7 @@
 use crate::identity::Identity;
 use crate::obstacles::{MIN_ROOT_ADMINS, People};
 use crate::principal::{Actor, Principal};
-
-/// Begins the comment of the audit event that names an owner.
-pub(crate) const REVIEW_IS_OFF: &str = "review is off: ";
-/// The comment of the audit event with which the nodes turn review on.
-pub(crate) const REVIEW_IS_ON: &str = "review is on";
-
-pub(crate) fn describe_owner(owner: &Principal) -> String {
-    format!("{REVIEW_IS_OFF}{owner} owns the cluster")
-}
+use crate::stored_text::{self, StoredText};
 
 /// Returns whether `admins` could review each other's changes. An owner with a shared login does not count.
 pub fn are_two_people<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
@@ -21,22 +13,17 @@ pub fn are_two_people<'a>(admins: impl IntoIterator<Item = &'a Principal>, ident
 
 /// Explains why a cluster with an owner cannot have these root `admins`: they neither leave it to the owner, nor are
 /// enough for review.
-pub(crate) fn find_conflict(admins: &[&Principal], identity: &Identity) -> Option<String> {
+pub(crate) fn find_conflict(admins: &[&Principal], identity: &Identity) -> Option<StoredText> {
     let owner = identity.owner.as_ref()?;
     if are_two_people(admins.iter().copied(), identity) {
         return None;
     }
     let actor = identity.resolve_actor(&Actor::new(owner.clone()));
     if !actor.subjects().any(|subject| admins.contains(&subject)) {
-        return Some(format!(
-            "the owner {owner} must remain an admin of / until two people are; list {} among the admins",
-            actor.principal
-        ));
+        return Some(stored_text::owner_must_remain(owner, &actor.principal));
     }
     let others = admins.iter().copied().filter(|admin| !identity.is_owner(admin));
-    (People::new(identity).count(others) > 0).then(|| {
-        format!("review needs two people, and the owner {owner} does not count as one; add a second personal account")
-    })
+    (People::new(identity).count(others) > 0).then(|| stored_text::owner_is_no_person(owner))
 }
 
 /// What is at stake when root admins take over without having approved the request that names them.

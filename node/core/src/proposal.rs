@@ -60,6 +60,7 @@ pub struct Proposal {
 
 /// The commands of the state machine. Each has a handler under `apply/commands/`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[cfg_attr(test, derive(strum::VariantNames))]
 #[serde(rename_all = "camelCase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Command {

@@ -16,6 +16,7 @@ use crate::ids::ConfigKey;
 use crate::loosening::Loosening;
 use crate::principal::{Principal, PrincipalKind};
 use crate::setting_name::{Spellings, to_stored};
+use crate::stored_text;
 
 /// The largest count of approvals that a setting may require.
 const MAX_COUNT: u8 = 16;
@@ -169,31 +170,31 @@ impl ReviewRules {
             pull_requests,
         } = self;
         let is_dropped = |rule: &&ApproverRule| !next.approvers.iter().any(|other| other.implies(rule));
-        let rules = approvers.iter().filter(is_dropped).map(|rule| {
-            let what = format!("workflow.approvers no longer requires {rule}");
-            Loosening::with_content(&what, &next.approvers)
-        });
+        let rules = approvers
+            .iter()
+            .filter(is_dropped)
+            .map(|rule| Loosening::with_content(stored_text::approver_rule_dropped(rule), &next.approvers));
         let source = next.pull_requests.as_ref().and_then(|after| {
+            let mut source = stored_text::branch_of(&after.branch, &after.repository, &after.forge);
+            if let Some(path) = &after.values_path {
+                source = stored_text::with_helm_values(&source, path);
+            }
             let what = match pull_requests {
-                None => "is turned on",
-                Some(before) if !before.has_same_files(after) => "changes",
+                None => stored_text::pull_requests_turned_on(&source),
+                Some(before) if !before.has_same_files(after) => stored_text::pull_requests_change(&source),
                 Some(before) if after.min_native_approvals < before.min_native_approvals => {
-                    "needs fewer native approvals"
+                    stored_text::native_approvals_lowered(&source)
                 }
                 Some(_) => return None,
             };
-            let (forge, repository, branch) = (&after.forge, &after.repository, &after.branch);
-            let place = after.values_path.as_ref();
-            let place = place.map_or_else(String::new, |path| format!(", with the Helm values at {path}"));
-            let what = format!("workflow.pullRequests {what}, for branch {branch} of {repository} on {forge}{place}");
-            Some(Loosening::with_content(&what, after))
+            Some(Loosening::with_content(what, after))
         });
         // The minimum also binds the pull requests of ancestors, which stay on.
         let had_minimum = pull_requests
             .as_ref()
             .is_some_and(|before| before.min_native_approvals > 0);
         let minimum = (had_minimum && next.pull_requests.is_none())
-            .then(|| Loosening::new("workflow.pullRequests.minNativeApprovals is removed".to_owned()));
+            .then(|| Loosening::new(stored_text::native_approvals_removed()));
         rules.chain(source).chain(minimum).collect()
     }
 }
@@ -284,11 +285,7 @@ impl ApproverRule {
 
 impl std::fmt::Display for ApproverRule {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let subjects: Vec<String> = self.subjects.iter().map(ToString::to_string).collect();
-        let noun = if self.count == 1 { "approval" } else { "approvals" };
-        let (count, subjects, keys) = (self.count, subjects.join(" or "), self.keys.join(", "));
-        let kind = if self.machines { "machine " } else { "" };
-        write!(formatter, "{count} {kind}{noun} from {subjects} for {keys}")
+        stored_text::approver_rule(self.count, self.machines, &self.subjects, &self.keys).fmt(formatter)
     }
 }
 

@@ -20,6 +20,7 @@ pub use self::validate::InvalidSafeguards;
 pub(crate) use self::validate::{UncheckedSafeguards, validate_label};
 use crate::ids::Period;
 use crate::loosening::Loosening;
+use crate::stored_text::{self, StoredText};
 
 /// The cluster version from which the nodes record and govern safeguards.
 pub const SAFEGUARDS_MIN_CLUSTER_VERSION: u16 = 3;
@@ -137,8 +138,8 @@ pub enum Threshold {
 impl std::fmt::Display for Threshold {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Max(max) => write!(formatter, "max {max}"),
-            Self::Min(min) => write!(formatter, "min {min}"),
+            Self::Max(max) => stored_text::at_most(max).fmt(formatter),
+            Self::Min(min) => stored_text::at_least(min).fmt(formatter),
         }
     }
 }
@@ -206,21 +207,27 @@ impl Safeguards {
         let mut found = Vec::new();
         for (name, before) in rollouts {
             match next.rollouts.get(name) {
-                Some(after) => found.extend(before.find_loosenings(after, name)),
-                None => found.push(Loosening::new(format!("the rollout of {name} is removed"))),
+                Some(after) => found.extend(before.find_loosenings(after, &stored_text::projection_name(name))),
+                None => found.push(removal(&stored_text::rollout_of(name))),
             }
         }
         match (watch, &next.watch) {
             (Some(WatchRules { bake, health }), Some(after)) => {
-                found.extend(period_loosening("bake of the watch", *bake, after.bake, DEFAULT_BAKE));
-                found.extend(health.find_loosenings(&after.health, "the watch"));
+                let watch = stored_text::the_watch();
+                found.extend(period_loosening(
+                    &stored_text::bake_of(&watch),
+                    *bake,
+                    after.bake,
+                    DEFAULT_BAKE,
+                ));
+                found.extend(health.find_loosenings(&after.health, &watch));
             }
-            (Some(_), None) => found.push(Loosening::new("the watch is removed".to_owned())),
+            (Some(_), None) => found.push(removal(&stored_text::the_watch())),
             (None, _) => {}
         }
         match (rollout, &next.rollout) {
             (Some(before), Some(after)) => found.extend(before.find_loosenings(after)),
-            (Some(_), None) => found.push(Loosening::new("the rollout is removed".to_owned())),
+            (Some(_), None) => found.push(removal(&stored_text::the_rollout())),
             (None, _) => {}
         }
         found
@@ -228,10 +235,10 @@ impl Safeguards {
 }
 
 impl RolloutRules {
-    fn find_loosenings(&self, next: &Self, name: &str) -> Vec<Loosening> {
+    fn find_loosenings(&self, next: &Self, name: &StoredText) -> Vec<Loosening> {
         let Self { stages, bake } = self;
         let mut found = Vec::from_iter(period_loosening(
-            &format!("bake of {name}"),
+            &stored_text::bake_of(name),
             *bake,
             next.bake,
             DEFAULT_BAKE,
@@ -244,10 +251,10 @@ impl RolloutRules {
                 soak,
                 health,
             } = before;
-            let stage = format!("stage {stage_name} of {name}");
+            let stage = stored_text::stage_of(stage_name, name);
             let mut stages = next.stages.iter().enumerate();
             let Some((position, after)) = stages.find(|(_, after)| after.name == *stage_name) else {
-                found.push(Loosening::new(format!("{stage} is removed")));
+                found.push(removal(&stage));
                 continue;
             };
             positions.push(position);
@@ -255,28 +262,27 @@ impl RolloutRules {
             // stages could then write.
             if after.config_map != *config_map {
                 let (from, to) = (config_map, &after.config_map);
-                found.push(Loosening::new(format!("{stage} moves from ConfigMap {from} to {to}")));
+                found.push(Loosening::new(stored_text::stage_moves(&stage, from, to)));
             }
-            let what = format!("soak of {stage}");
+            let what = stored_text::soak_of(&stage);
             found.extend(match (*soak, after.soak) {
                 (None, Some(to)) if to < MAX_DEFAULT_SOAK => {
-                    Some(Loosening::new(format!("{what} goes from its default to {to}")))
+                    Some(Loosening::new(stored_text::goes_from_default_to(&what, to)))
                 }
                 (before, after) => period_loosening(&what, before, after, DEFAULT_SOAK),
             });
             found.extend(health.find_loosenings(&after.health, &stage));
         }
         if !positions.is_sorted() {
-            let order: Vec<_> = next.stages.iter().map(|stage| stage.name.as_str()).collect();
-            let order = order.join(", ");
-            found.push(Loosening::new(format!("the stages of {name} are reordered: {order}")));
+            let order = next.stages.iter().map(|stage| stage.name.as_str());
+            found.push(Loosening::new(stored_text::stages_reordered(name, order)));
         }
         found
     }
 }
 
 impl HealthRules {
-    fn find_loosenings(&self, next: &Self, owner: &str) -> Vec<Loosening> {
+    fn find_loosenings(&self, next: &Self, owner: &StoredText) -> Vec<Loosening> {
         let Self {
             workloads,
             checks,
@@ -284,22 +290,23 @@ impl HealthRules {
         } = self;
         let removed = workloads.difference(&next.workloads);
         let mut found: Vec<_> = removed
-            .map(|workload| Loosening::new(format!("{workload} is removed from {owner}")))
+            .map(|workload| Loosening::new(stored_text::workload_removed(workload, owner)))
             .collect();
         let [from, to] = [*deadline, next.deadline].map(|deadline| deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE));
         if to > from {
-            found.push(Loosening::new(format!("deadline of {owner} goes from {from} to {to}")));
+            let deadline = stored_text::deadline_of(owner);
+            found.push(Loosening::new(stored_text::goes_from_to(&deadline, &from, &to)));
         }
         for (name, CheckRule { query, threshold }) in checks {
-            let check = format!("check {name} of {owner}");
+            let check = stored_text::check_of(name, owner);
             match next.checks.get(name) {
-                None => found.push(Loosening::new(format!("{check} is removed"))),
+                None => found.push(removal(&check)),
                 Some(after) if after.query != *query => {
-                    found.push(Loosening::with_content(&format!("{check} has another query"), after));
+                    found.push(Loosening::with_content(stored_text::query_changes(&check), after));
                 }
                 Some(after) if !after.threshold.is_at_least_as_strict_as(threshold) => {
                     let (from, to) = (threshold, &after.threshold);
-                    found.push(Loosening::new(format!("{check} goes from {from} to {to}")));
+                    found.push(Loosening::new(stored_text::goes_from_to(&check, from, to)));
                 }
                 Some(_) => {}
             }
@@ -308,9 +315,18 @@ impl HealthRules {
     }
 }
 
-fn period_loosening(what: &str, before: Option<Period>, after: Option<Period>, default: Period) -> Option<Loosening> {
+fn removal(part: &StoredText) -> Loosening {
+    Loosening::new(stored_text::is_removed(part))
+}
+
+fn period_loosening(
+    what: &StoredText,
+    before: Option<Period>,
+    after: Option<Period>,
+    default: Period,
+) -> Option<Loosening> {
     let (from, to) = (before.unwrap_or(default), after.unwrap_or(default));
-    (to < from).then(|| Loosening::new(format!("{what} goes from {from} to {to}")))
+    (to < from).then(|| Loosening::new(stored_text::goes_from_to(what, &from, &to)))
 }
 
 #[cfg(test)]
@@ -331,7 +347,7 @@ mod tests {
         let mut after = example();
         edit(&mut after);
         let [before, after] = [example(), after].map(|json| Safeguards::parse(&json.to_string()).expect("safeguards"));
-        Loosening::summarize(&before.find_loosenings(&after))
+        Loosening::summarize(&before.find_loosenings(&after)).into()
     }
 
     #[test]
@@ -422,7 +438,8 @@ mod tests {
             json["rollouts"]["shop"]["stages"][0]["soak"] = soak;
             Safeguards::parse(&json.to_string()).expect("safeguards")
         };
-        let weakened = |soak: &str| Loosening::summarize(&with(Value::Null).find_loosenings(&with(json!(soak))));
+        let weakened =
+            |soak: &str| Loosening::summarize(&with(Value::Null).find_loosenings(&with(json!(soak)))).to_string();
         assert_eq!(
             weakened("2m"),
             "soak of stage canary of shop goes from its default to 2m"

@@ -10,6 +10,7 @@ use crate::namespace::ConfigNamespace;
 use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
 pub use crate::state::SettingsRecord;
 use crate::state::StateView;
+use crate::stored_text;
 use crate::value::ConfigValue;
 
 const INLINE_SCHEMA: &str = "/governance/schema/inline";
@@ -72,7 +73,7 @@ impl SettingsDiff {
             if let Some(schema) = side.pointer_mut(INLINE_SCHEMA) {
                 let text = schema.to_string();
                 if text.len() > MAX_SCHEMA_BYTES {
-                    *schema = format!("too large to keep {}", fingerprint(&text)).into();
+                    *schema = stored_text::too_large_to_keep(&fingerprint(&text)).as_str().into();
                 }
             }
             side.to_string()

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use crate::stored_text::{self, StoredText};
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -33,17 +34,25 @@ pub enum RowId {
     Settings(u64, u32),
 }
 
+impl RowId {
+    pub(crate) fn describe(&self) -> StoredText {
+        match self {
+            Self::Version(namespace, key, number) => stored_text::version_of(*number, &namespace.join(key)),
+            Self::Request(id) => stored_text::request_row(id),
+            Self::Draft(namespace, key) => stored_text::draft_of(&namespace.join(key)),
+            Self::Comment(id, number) => stored_text::comment_on(*number, id),
+            Self::Event(index, seq) | Self::Settings(index, seq) => {
+                stored_text::audit_event(&format!("evt_{index}_{seq}"))
+            }
+            Self::Idempotency(_) => stored_text::kept_response(),
+            Self::Namespace(path) => stored_text::ledger_of(path),
+        }
+    }
+}
+
 impl std::fmt::Display for RowId {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Version(namespace, key, number) => write!(formatter, "version {number} of {}", namespace.join(key)),
-            Self::Request(id) => write!(formatter, "request {id}"),
-            Self::Draft(namespace, key) => write!(formatter, "the draft of {}", namespace.join(key)),
-            Self::Comment(id, number) => write!(formatter, "comment {number} on request {id}"),
-            Self::Event(index, seq) | Self::Settings(index, seq) => write!(formatter, "audit event evt_{index}_{seq}"),
-            Self::Idempotency(_) => formatter.write_str("a response kept for retries"),
-            Self::Namespace(path) => write!(formatter, "the rollout of {path}"),
-        }
+        self.describe().fmt(formatter)
     }
 }
 

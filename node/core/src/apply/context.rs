@@ -1,5 +1,6 @@
 //! The `Context` that every command handler receives, and the lookups and checks that the handlers share.
 
+use super::refusal::Refusal;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,14 +27,20 @@ const MAX_KUBERNETES_NAME_BYTES: usize = 253;
 
 /// Why a command handler returned early.
 pub(crate) enum ApplyError<E> {
-    Rejected(Rejection),
+    Rejected(Refusal),
     /// The state could not be read; the node must stop.
     Storage(E),
 }
 
 impl<E> From<Rejection> for ApplyError<E> {
     fn from(rejection: Rejection) -> Self {
-        Self::Rejected(rejection)
+        Self::Rejected(rejection.into())
+    }
+}
+
+impl<E> From<Refusal> for ApplyError<E> {
+    fn from(refusal: Refusal) -> Self {
+        Self::Rejected(refusal)
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
 use super::handover::{check_handover, check_unchanged_by_owner, may_take_back};
+use super::refusal::Refusal;
 use super::unsettled::search;
 use crate::cluster_version::Feature;
 use crate::folder_owner::{Folder, folder_paths};
@@ -14,6 +15,7 @@ use crate::outcome::Rejection;
 use crate::publish_request::Terms;
 use crate::setting_name::{FOLDER_SEPARATOR, to_shown};
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 use crate::value::ConfigValue;
 
 /// Returns whether one of `ancestors` has keys in the folder of the new namespace `path`. Rejects a path that is a key,
@@ -122,7 +124,7 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
         if value.is_some() {
             for folder in folders_around(context, holder, key)?.into_iter().rev() {
                 if writable_folders.insert(folder.prefix.clone()) && !may_write(context, holder, &folder, &written)? {
-                    Err(invalid_field("key", explain_owner(holder, key, &folder)))?;
+                    Err(Refusal::invalid_field("key", explain_owner(holder, key, &folder)))?;
                 }
             }
             check_name_is_free(context, holder, key)?;
@@ -181,11 +183,8 @@ fn check_no_key_returns<V: StateView>(
             if key.as_str().starts_with(prefix)
                 && let Some(deletion) = history.unsettled_deletion(holder, &key, withheld)?
             {
-                return Ok(Some(deletion.refuse(format!(
-                    "the folder {} cannot be handed over until the deletion of {} is settled",
-                    to_shown(prefix),
-                    key.shown()
-                ))));
+                let problem = stored_text::handover_waits_for_deletion(&to_shown(prefix), &key.shown());
+                return Ok(Some(Refusal::unsettled(&deletion, problem)));
             }
         }
         Ok(None)
@@ -219,9 +218,7 @@ pub(super) fn check_restored_keys<'k, V: StateView>(
                 folder.namespace.created_at > time
             };
             if has_new_owner {
-                Err(Rejection::UndoUnavailable {
-                    detail: explain_owner(holder, key, &folder),
-                })?;
+                Err(Refusal::undo_unavailable(explain_owner(holder, key, &folder)))?;
             }
             if folder.namespace.created_over_keys && context.has(Feature::SettledHandover) {
                 check_unchanged_by_owner(context, holder, &folder, index)?;
@@ -261,16 +258,12 @@ fn may_write<V: StateView>(
     Ok(is_kept || (context.has(Feature::SettledHandover) && may_take_back(context, holder, folder, written)?))
 }
 
-fn explain_owner(holder: &NamespacePath, key: &ConfigKey, folder: &Folder) -> String {
+fn explain_owner(holder: &NamespacePath, key: &ConfigKey, folder: &Folder) -> StoredText {
     let owner = &folder.namespace.path;
-    let advice = folder.inner_key(key).map_or_else(
-        || "leave this key out".to_owned(),
-        |inner| format!("write {} in {owner} instead", inner.shown()),
-    );
-    format!(
-        "the key {} of {holder} is in a folder that belongs to the namespace {owner}; {advice}",
-        key.shown()
-    )
+    let advice = folder.inner_key(key).map_or_else(stored_text::leave_key_out, |inner| {
+        stored_text::write_in_owner(&inner.shown(), owner)
+    });
+    stored_text::key_in_other_folder(&key.shown(), holder, owner, &advice)
 }
 
 fn folders_around<V: StateView>(

@@ -4,15 +4,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::context::{ApplyError, ApplyResult, Context, invalid_field};
+use super::context::{ApplyError, ApplyResult, Context};
+use super::refusal::Refusal;
 use super::unsettled::search;
 use crate::entry::Version;
 use crate::folder_owner::{Folder, find_overlaps};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{inheritance_chain, iter_lineage};
-use crate::outcome::Rejection;
 use crate::setting_name::to_shown;
 use crate::state::StateView;
+use crate::stored_text;
 use crate::unsettled::Unsettled;
 use crate::value::ConfigValue;
 
@@ -25,27 +26,29 @@ pub(super) fn check_handover<V: StateView>(
     is_temporary: bool,
 ) -> ApplyResult<(), V> {
     let child = &folder.namespace.path;
-    let subject = format!("this hands the folder {} to {child}", to_shown(&folder.prefix));
+    let subject = stored_text::hands_folder_to(&to_shown(&folder.prefix), child);
     if is_temporary {
-        let detail = format!("{subject}, which cannot be temporary; submit a permanent change with an undo window");
-        Err(invalid_field("expiresAfter", detail))?;
+        Err(Refusal::invalid_field(
+            "expiresAfter",
+            stored_text::cannot_be_temporary(&subject),
+        ))?;
     }
     let overlaps = find_overlaps(context.view, holder, deleted.iter().copied()).map_err(ApplyError::Storage)?;
     let overlap = overlaps.into_iter().find(|found| found.folder.prefix == folder.prefix);
     let originals = overlap.map(|found| found.keys).unwrap_or_default();
-    let unsettled = format!("{subject}, so its values must be settled first");
+    let unsettled = stored_text::must_settle_first(&subject);
     if let Some(change) = find_unsettled(context, holder, &originals)? {
-        Err(change.refuse(&unsettled))?;
+        return Err(Refusal::unsettled(&change, unsettled).into());
     }
     let lineage = context.lineage(child)?;
     // Roles in `holder` do not reach a child that does not inherit, so its keys and changes go unnamed.
     let is_readable = inheritance_chain(iter_lineage(&lineage)).any(|layer| layer.path == *holder);
     let copies = search(context, child, |history, _| history.keys_ever_written(child))?;
     match find_unsettled(context, child, &copies)? {
-        Some(change) if is_readable => return Err(change.refuse(&unsettled).into()),
+        Some(change) if is_readable => return Err(Refusal::unsettled(&change, unsettled).into()),
         Some(_) => {
-            let detail = format!("{unsettled}; ask its team to finish their rollout and end their temporary changes");
-            return Err(Rejection::RolloutRefused { detail }.into());
+            let detail = unsettled.with_clause(Some(stored_text::ask_team_to_settle()));
+            return Err(Refusal::rollout_refused(detail).into());
         }
         None => {}
     }
@@ -53,15 +56,13 @@ pub(super) fn check_handover<V: StateView>(
         && let Some(key) = find_difference(context.view, holder, folder, &originals).map_err(ApplyError::Storage)?
     {
         let name = if is_readable {
-            key.shown().into_owned()
+            stored_text::key_name(&key.shown())
         } else {
-            "a key".to_owned()
+            stored_text::some_key()
         };
-        let detail = format!(
-            "{subject}, where {name} differs, and a rollout cannot stage that; first give {child} exactly the folder's \
-             keys and values, then hand it over, and then change them there"
-        );
-        Err(Rejection::RolloutRefused { detail })?;
+        Err(Refusal::rollout_refused(stored_text::folder_differs(
+            &subject, &name, child,
+        )))?;
     }
     Ok(())
 }
@@ -131,12 +132,8 @@ pub(super) fn may_take_back<V: StateView>(
         .map_err(ApplyError::Storage)?;
     for (key, deletion) in &deletions {
         if !deletion.change.has_failed() && !written.contains(key) {
-            Err(deletion.refuse(format!(
-                "the folder {} is being handed to {}; to write here, first abort or revert the handover; to write \
-                 there, finish it",
-                to_shown(&folder.prefix),
-                folder.namespace.path
-            )))?;
+            let problem = stored_text::folder_is_being_handed(&to_shown(&folder.prefix), &folder.namespace.path);
+            Err(Refusal::unsettled(deletion, problem))?;
         }
     }
     Ok(!deletions.is_empty())
@@ -165,12 +162,8 @@ pub(super) fn check_unchanged_by_owner<V: StateView>(
         Ok(false)
     })?;
     if has_changed {
-        let detail = format!(
-            "{child} has changed since it got the folder {}; submit the values that you want there, or undo its later \
-             changes first",
-            to_shown(&folder.prefix)
-        );
-        Err(Rejection::UndoUnavailable { detail })?;
+        let detail = stored_text::new_owner_has_changed(child, &to_shown(&folder.prefix));
+        Err(Refusal::undo_unavailable(detail))?;
     }
     Ok(())
 }

@@ -11,10 +11,12 @@ use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::review_rules::ApproverRule;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 use crate::verdict::Verdict;
 
 use super::caller::Caller;
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
+use super::refusal::Refusal;
 
 /// Computes the effect of `edit` on the first namespace of `lineage` and its descendants, including those that the
 /// leader found by parsing values. Returns `None` before cluster version 3.
@@ -39,7 +41,8 @@ pub(crate) fn compute_effect<V: StateView>(
         return Ok(None);
     };
     if effect.descendants().len() > MAX_DESCENDANTS {
-        Err(effect::too_many_descendants(effect.own_view().path()))?;
+        let detail = stored_text::too_many_descendants(MAX_DESCENDANTS, effect.own_view().path());
+        Err(Refusal::invalid_field("namespace", detail))?;
     }
     if let Some(views) = verdict.and_then(|verdict| verdict.views.as_ref()) {
         effect.add_override_impact(&views.reach);
@@ -84,22 +87,19 @@ fn can_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
 
 /// Names a descendant namespace in a rejection message: returns the path of `view` if `caller` may see it, and "a
 /// namespace below" otherwise.
-pub(crate) fn path_or_placeholder(view: &ViewEffect, caller: Option<&Caller>) -> String {
+pub(crate) fn path_or_placeholder(view: &ViewEffect, caller: Option<&Caller>) -> StoredText {
     if can_reveal_path(view, caller) {
-        view.path().to_string()
+        stored_text::namespace_path(view.path())
     } else {
-        "a namespace below".to_owned()
+        stored_text::namespace_below()
     }
 }
 
 /// If `effect` lets a final key override a descendant's value, returns the explanation that admins must approve it.
-pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) -> Option<String> {
+pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) -> Option<StoredText> {
     let mut descendants = effect.descendants().iter();
     let view = descendants.find(|view| effect.overridden_descendants().contains(view.path()))?;
-    Some(format!(
-        "the key is final and would override a value of {}, which admins must approve",
-        path_or_placeholder(view, caller)
-    ))
+    Some(stored_text::final_key_overrides(&path_or_placeholder(view, caller)))
 }
 
 /// Rejects a direct write whose `effect` needs approval.
@@ -145,7 +145,7 @@ fn check_needs_no_approval<V: StateView>(
     } else if let Some(view) = find_reviewing_descendant(effect, cluster, applies) {
         let (name, advice) = if caller.is_some() {
             (
-                path_or_placeholder(view, caller),
+                path_or_placeholder(view, caller).into(),
                 "its admins can set that to false".to_owned(),
             )
         } else {
@@ -173,7 +173,7 @@ fn find_own_cause(
         .own_rules(effect.own_view().keys().map(KeyEffect::key), cluster)
         .find(|matched| applies(matched.rule));
     let cause = own_rule.map(|own| format!("workflow.approvers requires {}", own.rule));
-    cause.or_else(|| final_override_reason(effect, caller))
+    cause.or_else(|| final_override_reason(effect, caller).map(String::from))
 }
 
 /// The first protected descendant whose workflow or approver rule asks for a review of `effect`.

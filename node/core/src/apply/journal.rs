@@ -3,7 +3,6 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::audit::wording;
 use crate::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditHead, AuditResource, AuditWorkflow};
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
@@ -14,6 +13,7 @@ use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, PullRequestRecord, RequestedChange};
 use crate::state::{Change, StateView};
+use crate::stored_text::{StoredText, marks};
 use crate::webhook::{
     Delivery, TargetHealth, TargetName, WebhookEvent, WebhookTarget, deliveries_for, deliveries_for_outcome,
 };
@@ -47,7 +47,7 @@ pub(crate) struct AuditEventBuilder {
     resource: AuditResource,
     change: Option<AuditChange>,
     workflow: Option<AuditWorkflow>,
-    comment: Option<String>,
+    comment: Option<StoredText>,
 }
 
 impl AuditEventBuilder {
@@ -155,8 +155,8 @@ impl AuditEventBuilder {
         self
     }
 
-    pub(crate) fn comment(mut self, comment: Option<&str>) -> Self {
-        self.comment = comment.map(str::to_owned);
+    pub(crate) fn comment(mut self, comment: impl Into<Option<StoredText>>) -> Self {
+        self.comment = comment.into();
         self
     }
 }
@@ -222,7 +222,7 @@ impl Journal {
             resource,
             change,
             workflow,
-            comment,
+            comment: comment.map(String::from),
             trace_id: self.trace_id.clone(),
             previous_hash: self.audit_head.hash,
             hash: Digest::ZERO,
@@ -329,18 +329,22 @@ fn webhook_targets(lineage: &Lineage) -> impl Iterator<Item = (&NamespacePath, &
 /// Spells the name of a principal or a stage for a sentence that a person's text may follow.
 pub(crate) fn name_in_event<V: StateView>(context: &Context<'_, V>, name: &impl std::fmt::Display) -> String {
     if context.has(Feature::EventDetails) {
-        wording::escape_name(&name.to_string())
+        marks::escape_name(&name.to_string())
     } else {
         name.to_string()
     }
 }
 
 /// Prepares the text of `author` for an event whose action the nodes also use for their own words.
-pub(crate) fn text_in_event<V: StateView>(context: &Context<'_, V>, author: &Principal, text: &str) -> String {
+pub(crate) fn text_in_event<V: StateView>(
+    context: &Context<'_, V>,
+    author: &Principal,
+    text: StoredText,
+) -> StoredText {
     if context.has(Feature::EventDetails) {
-        wording::quote_if_ambiguous(author, text)
+        marks::quote_if_ambiguous(author, text)
     } else {
-        text.to_owned()
+        text
     }
 }
 

@@ -25,7 +25,7 @@ pub fn check_review_permission<V: StateView>(
 ) -> Result<Option<Rejection>, V::Error> {
     match check_permission(&Context::new(view, position, proposal)?, &proposal.command) {
         Ok(()) => Ok(None),
-        Err(ApplyError::Rejected(rejection)) => Ok(Some(rejection)),
+        Err(ApplyError::Rejected(refusal)) => Ok(Some(refusal.rejection)),
         Err(ApplyError::Storage(fault)) => Err(fault),
     }
 }

@@ -19,7 +19,9 @@ pub fn outdated_reason<V: StateView>(
         return Ok(None);
     }
     let context = Context::for_reading(view, view.audit_head()?.time)?;
-    Ok(unless_rejected::<_, V>(stale_reason(&context, request, effect))?.flatten())
+    Ok(unless_rejected::<_, V>(stale_reason(&context, request, effect))?
+        .flatten()
+        .map(String::from))
 }
 
 /// Returns the end of the request's undo window, if it is open at `now` and none of the keys has changed since.

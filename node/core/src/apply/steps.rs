@@ -7,19 +7,17 @@ use crate::identity::{Identity, is_spiffe_subject};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestState, Step as RequestStep, StepKind};
 use crate::state::{Change, StateView};
+use crate::stored_text::StoredText;
 
 use super::caller::Caller;
 use super::context::Context;
 use super::journal::{AuditEventBuilder, Journal};
 
-/// Audit comment on a withdrawal caused by the deletion of the request's Kubernetes object.
-pub(crate) const OBJECT_DELETED: &str = "object-deleted";
-
 pub(crate) fn new_step<V: StateView>(
     context: &Context<'_, V>,
     kind: StepKind,
     actor: &Principal,
-    comment: Option<&str>,
+    comment: Option<StoredText>,
 ) -> RequestStep {
     RequestStep {
         kind,
@@ -28,7 +26,7 @@ pub(crate) fn new_step<V: StateView>(
         groups: BTreeSet::new(),
         at: context.time,
         position: context.position,
-        comment: comment.map(str::to_owned),
+        comment: comment.map(String::from),
         dismissed_at: None,
         is_by_machine: false,
         key_issuers: BTreeSet::new(),
@@ -41,7 +39,7 @@ pub(crate) fn submission_step<V: StateView>(
     context: &Context<'_, V>,
     identity: &Identity,
     caller: &Caller,
-    reason: Option<&str>,
+    reason: Option<StoredText>,
 ) -> RequestStep {
     let has_other_login = identity.preset.is_some() && caller.login != *caller.principal();
     // A SPIFFE ID marks the requester as a machine, so it is recorded with or without an identity preset.
@@ -62,7 +60,7 @@ pub(crate) fn withdraw_open_request<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     caller: Option<&Caller>,
-    comment: Option<&str>,
+    comment: Option<StoredText>,
     request: &mut PublishRequest,
 ) {
     let operator = Principal::operator();
@@ -70,7 +68,7 @@ pub(crate) fn withdraw_open_request<V: StateView>(
     request.state = RequestState::Withdrawn;
     request
         .steps
-        .push(new_step(context, StepKind::Withdrawn, actor, comment));
+        .push(new_step(context, StepKind::Withdrawn, actor, comment.clone()));
     let mut event = AuditEventBuilder::new(AuditAction::RequestWithdrawn, actor, &request.namespace);
     if let Some(caller) = caller {
         // Withdrawing one's own request needs no role, so no groups are recorded.

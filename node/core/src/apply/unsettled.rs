@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
+use super::refusal::Refusal;
 use crate::cluster_version::Feature;
 use crate::deploy::DeployRecord;
 use crate::effect::{Edit, inheriting_descendants};
@@ -14,6 +15,7 @@ use crate::publish_request::PublishRequest;
 use crate::rollout::HeldChange;
 use crate::safeguards::RolloutScope;
 use crate::state::StateView;
+use crate::stored_text;
 use crate::unsettled::{History, Stack, Unsettled, Withheld};
 
 /// Looks for something among the unsettled changes that concern the readers at and below `path`. Finds nothing before
@@ -69,9 +71,10 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
                     if history.is_sure_to_have_value(path, key, withheld)?
                         && let Some(change) = history.inheritable(ancestors, key, withheld)?.unsettled.first()
                     {
-                        return Ok(Some(
-                            change.refuse(format!("{key} would inherit a value that is not settled")),
-                        ));
+                        return Ok(Some(Refusal::unsettled(
+                            change,
+                            stored_text::would_inherit_unsettled(key),
+                        )));
                     }
                 }
                 Ok(None)
@@ -79,7 +82,7 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
         }
         Edit::Settings(settings) if settings.governance.inherit => search(context, path, |history, withheld| {
             let found = find_unsettled_inheritance(context.view, history, withheld, path, ancestors)?;
-            Ok(found.map(|change| change.refuse(format!("{path} would inherit a value that is not settled"))))
+            Ok(found.map(|change| Refusal::unsettled(&change, stored_text::would_inherit_unsettled(path))))
         })?,
         Edit::Final(key, is_final)
             if *is_final
@@ -92,17 +95,14 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
                     && context.has(Feature::OneActivation)
                     && let Some(change) = find_temporary_override(context.view, history, withheld, path, key)?
                 {
-                    return Ok(Some(
-                        change.refuse(format!("final would hide a temporary value of {key}")),
-                    ));
+                    return Ok(Some(Refusal::unsettled(
+                        &change,
+                        stored_text::final_would_hide_temporary(key),
+                    )));
                 }
                 let stack = history.stack(path, key, withheld)?;
                 let newest = stack.as_ref().and_then(|stack| stack.changes().next());
-                Ok(newest.map(|change| {
-                    change.refuse(format!(
-                        "final cannot be set or cleared until the value of {key} is settled"
-                    ))
-                }))
+                Ok(newest.map(|change| Refusal::unsettled(change, stored_text::final_waits_for(key))))
             })?
         }
         Edit::Settings(_) => search(context, path, |history, withheld| {
@@ -140,7 +140,7 @@ fn refuse_leaving_ancestors<V: StateView>(
     withheld: &Withheld,
     path: &NamespacePath,
     ancestors: &Lineage,
-) -> Result<Option<Rejection>, V::Error> {
+) -> Result<Option<Refusal>, V::Error> {
     let above = Withheld::by(ancestors.iter().rev());
     let can_be_served = |change: &HeldChange| change.keys().next().is_some() || !change.hidden_by.is_empty();
     let is_own = |change: &HeldChange| change.namespace == *path || change.namespace.is_below(path);
@@ -149,18 +149,17 @@ fn refuse_leaving_ancestors<V: StateView>(
         .iter()
         .find(|unsettled| is_own(&unsettled.change) && can_be_served(&unsettled.change))
     {
-        return Ok(Some(own.refuse(format!(
-            "{path} would leave a rollout that withholds one of its changes"
-        ))));
+        return Ok(Some(Refusal::unsettled(own, stored_text::would_leave_rollout(path))));
     }
     for ancestor in inheritance_chain(iter_lineage(ancestors)) {
         for key in history.keys_ever_written(&ancestor.path)? {
             if let Some(deletion) = history.unsettled_deletion(&ancestor.path, &key, withheld)?
                 && !history.is_sure_to_have_value(path, &key, withheld)?
             {
-                return Ok(Some(
-                    deletion.refuse(format!("{path} would lose {key}, whose deletion is not settled")),
-                ));
+                return Ok(Some(Refusal::unsettled(
+                    &deletion,
+                    stored_text::would_lose_key(path, &key),
+                )));
             }
         }
     }
@@ -210,7 +209,7 @@ pub(super) fn check_not_final_beneath<V: StateView>(
         }
     })?;
     hiding.map_or(Ok(()), |change| {
-        Err(change.refuse(format!("{key} can still be final in {ancestor}")).into())
+        Err(Refusal::unsettled(&change, stored_text::can_still_be_final(key, ancestor)).into())
     })
 }
 
@@ -238,7 +237,7 @@ pub(super) fn check_replaces_no_activation<V: StateView>(
         .flat_map(Stack::changes)
         .find(|unsettled| unsettled.change.is_activation())
     {
-        Some(activation) => Err(activation.refuse(format!("only a reviewed change can replace {key}")))?,
+        Some(activation) => Err(Refusal::unsettled(activation, stored_text::replacing_needs_review(key)))?,
         None => Ok(()),
     }
 }
@@ -253,7 +252,10 @@ pub(super) fn check_overrides_no_activation<V: StateView>(
         return Ok(());
     }
     match context.with_history(|history| history.inherited_activation(lineage, key))? {
-        Some(activation) => Err(activation.refuse(format!("only a reviewed change can override {key}")))?,
+        Some(activation) => Err(Refusal::unsettled(
+            &activation,
+            stored_text::overriding_needs_review(key),
+        ))?,
         None => Ok(()),
     }
 }
@@ -354,10 +356,10 @@ pub(super) fn check_urgent_carries_no_new_failure<V: StateView>(
             };
             for carried in history.carried_changes(namespace, key, &stack, change.value)? {
                 if carried.change.has_failed() && !carried.failed_before_approval_of(request) {
-                    let problem = format!(
-                        "{key} carries a value that has failed since the first approval, so submit the request again"
-                    );
-                    return Ok(Some(carried.refuse(problem)));
+                    return Ok(Some(Refusal::unsettled(
+                        &carried,
+                        stored_text::carries_new_failure(key),
+                    )));
                 }
             }
         }

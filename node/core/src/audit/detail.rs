@@ -1,21 +1,22 @@
 //! Derives what an audit event records from its hashed fields. Nothing else reads the sentences in a comment.
 //!
 //! The action, the actor and the workflow decide first. A comment is parsed only where they show that the nodes began it,
-//! or where [`super::wording`] keeps people from imitating them. An erasure removes the `text` or `note` that is found
+//! or where [`crate::stored_text::marks`] keeps people from imitating them. An erasure removes the `text` or `note` that is found
 //! here, so changing either for an existing sentence needs a new cluster version.
 
 use serde::{Deserialize, Serialize};
 
 use super::kind::AuditKind;
 use super::sentence::StoredSentence;
-use super::wording::{
-    DISMISSAL, ENDED_EARLY, EXTENDED, MACHINE_APPROVAL, MACHINES_PASSED, QUOTE, REPLACEMENTS, SEPARATOR, is_system,
-    own_words, unescape_name,
-};
 use super::{AuditAction, AuditEvent, AuditWorkflow};
-use crate::erasure::Erasure;
+use crate::stored_text;
+use crate::stored_text::marks::{
+    DISMISSAL, ENDED_EARLY, ERASURE_FINISHED, ERASURE_SUMMARY, EXTENDED, MACHINE_APPROVAL, MACHINES_PASSED, QUOTE,
+    REPLACEMENTS, REVIEW_IS_OFF, REVIEW_IS_ON, SEPARATOR, is_system, own_words, unescape_name,
+};
+
 use crate::ids::{RequestId, Timestamp};
-use crate::ownership::{REVIEW_IS_OFF, REVIEW_IS_ON};
+
 use crate::principal::Principal;
 use crate::publish_request::{Operation, PublishRequest, Step, StepKind};
 
@@ -122,7 +123,7 @@ impl AuditEvent {
         // Anyone can type a marker, but only an erasure leaves an event that no longer has its hash.
         if let Some((index, seq)) = self.erased_in() {
             let attestation_id = Self::format_id(index, seq);
-            let marker = Self::erasure_marker(&attestation_id);
+            let marker = String::from(stored_text::erased_in(&attestation_id));
             detail.text = detail.text.filter(|text| *text != marker);
             detail.note = detail.note.filter(|note| *note != marker);
             detail.erased_in = Some(attestation_id);
@@ -270,7 +271,7 @@ fn direct_event(event: &AuditEvent) -> Option<AuditDetail> {
 
 /// The nodes write the reason of a governance request, as a summary of its change.
 fn governance_request(summary: &str) -> AuditDetail {
-    let kind = if summary.starts_with(Erasure::SUMMARY_START) {
+    let kind = if summary.starts_with(ERASURE_SUMMARY) {
         AuditKind::ErasureRequested
     } else {
         AuditKind::RequestSubmitted
@@ -321,7 +322,7 @@ fn remark(event: &AuditEvent, comment: &str) -> Option<AuditDetail> {
             after_own_words(comment),
         ));
     }
-    if comment.starts_with(Erasure::FINISHED) {
+    if comment.starts_with(ERASURE_FINISHED) {
         return Some(end_of_sweep(AuditKind::ErasureFinished, comment));
     }
     match REMARKS.into_iter().find(|(start, _)| comment.starts_with(*start)) {

@@ -6,12 +6,11 @@
 use super::{AuditAction, AuditEvent};
 use crate::digest::Digest;
 use crate::principal::Principal;
-
-const MARKER_START: &str = "[erased in ";
+use crate::stored_text::marks;
 
 /// Returns the position that a marker at the end of `comment` names, if that follows the event's `own`.
 pub(super) fn named_attestation(comment: Option<&str>, own: (u64, u32)) -> Option<(u64, u32)> {
-    let (_, id) = comment?.strip_suffix(']')?.rsplit_once(MARKER_START)?;
+    let (_, id) = comment?.strip_suffix(']')?.rsplit_once(marks::ERASED_IN)?;
     AuditEvent::parse_id(id).filter(|named| *named > own)
 }
 
@@ -21,10 +20,6 @@ impl AuditEvent {
         let (index, seq) = id.strip_prefix("evt_")?.split_once('_')?;
         let (index, seq) = (index.parse().ok()?, seq.parse().ok()?);
         (Self::format_id(index, seq) == id).then_some((index, seq))
-    }
-
-    pub(crate) fn erasure_marker(attestation_id: &str) -> String {
-        format!("{MARKER_START}{attestation_id}]")
     }
 
     /// The position of the attestation, if this event claims that its comment was erased.

@@ -1,8 +1,8 @@
 //! Reads the references to requests in a sentence that the nodes have stored. Its form cannot change, since the log must
 //! replay to the same text.
 
-use super::wording::own_words;
 use crate::ids::RequestId;
+use crate::stored_text::marks::own_words;
 
 /// The nodes' own words have a request's ID only after one of these.
 const NOUNS: [&str; 2] = ["request", "standby change"];

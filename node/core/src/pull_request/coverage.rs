@@ -13,6 +13,7 @@ use crate::namespace::{ConfigNamespace, Ledger, RejectedValue};
 use crate::publish_request::{Operation, PublishRequest, RequestedChange, Terms};
 use crate::review_rules::PullRequestSource;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 use crate::text::truncate;
 use crate::value::ConfigValue;
 
@@ -96,23 +97,22 @@ impl Baseline {
     /// Checks that the request is the `manifest` at the tip of the branch. That rules out a part of a change, and a
     /// change that Git has replaced since.
     pub fn check_manifest(&self, manifest: &Manifest) -> Result<(), String> {
+        self.find_difference(manifest)
+            .map_or(Ok(()), |difference| Err(difference.into()))
+    }
+
+    pub(crate) fn find_difference(&self, manifest: &Manifest) -> Option<StoredText> {
         let mut keys = self.values.keys().chain(manifest.values.keys());
         if let Some(key) = keys.find(|key| self.values.get(*key) != manifest.values.get(*key)) {
-            return Err(format!("{key} differs between the request and the files on the branch"));
+            return Some(stored_text::value_differs_from_branch(key));
         }
         if self.normalize(manifest.terms).request != self.terms {
-            return Err(
-                "undoWindow, autoUndo or publishAt differs between the request and the files on the branch, or \
-                 urgent, expiresAfter, standby or availableFor"
-                    .to_owned(),
-            );
+            return Some(stored_text::terms_differ_from_branch());
         }
-        match self.changes.keys().find(|key| !self.values.contains_key(*key)) {
-            Some(key) if !manifest.terms.prune => Err(format!(
-                "the request deletes {key}, but the files on the branch do not set prune"
-            )),
-            Some(_) | None => Ok(()),
-        }
+        let deleted = self.changes.keys().find(|key| !self.values.contains_key(*key));
+        deleted
+            .filter(|_| !manifest.terms.prune)
+            .map(stored_text::branch_does_not_prune)
     }
 
     /// Finds the `candidates` that together make the request's change, or says what they leave uncovered.

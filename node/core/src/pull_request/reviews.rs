@@ -12,6 +12,7 @@ use crate::principal::{Actor, Principal};
 use crate::publish_request::{CoveringPullRequest, ForgeApproval, PublishRequest, PullRequestRecord};
 use crate::review_rules::PullRequestSource;
 use crate::reviewers::{can_review, find_person_without_account};
+use crate::stored_text::{self, StoredText};
 use crate::text::{is_invisible, truncate};
 
 const MAX_NOTES: usize = 16;
@@ -61,10 +62,7 @@ impl ReviewContext<'_> {
         let contributors = self.names_of(authors().chain(&pull.committers));
         let unknown_author = authors().find_map(|user| {
             let reason = self.map_person(user, pull.is_by_content).err()?;
-            Some(format!(
-                "the author is not established: {} {reason}",
-                display_name(user)
-            ))
+            Some(stored_text::author_unknown(&display_name(user), &reason))
         });
         let has_human_author = unknown_author.is_none();
         let (mut approvals, mut notes) = (Vec::<ForgeApproval>::new(), Vec::from_iter(unknown_author));
@@ -72,17 +70,12 @@ impl ReviewContext<'_> {
             match self.to_approval(pull, review, &contributors) {
                 Ok(approval) if approvals.iter().any(|other| other.principal == approval.principal) => {}
                 Ok(approval) => approvals.push(approval),
-                Err(reason) => notes.push(format!("not counted: {} {reason}", display_name(&review.user))),
+                Err(reason) => notes.push(stored_text::review_not_counted(&display_name(&review.user), &reason)),
             }
         }
         let is_short = approvals.len() + usize::from(has_human_author) < usize::from(self.request.required_approvals);
         let unaliased = approvals.iter().filter(|it| is_short && it.principal == it.login);
-        notes.extend(unaliased.map(|it| {
-            format!(
-                "{} has no alias, so that approval does not add to those in Confman",
-                it.login
-            )
-        }));
+        notes.extend(unaliased.map(|it| stored_text::approver_lacks_alias(&it.login)));
         notes.truncate(MAX_NOTES - usize::from(pull.is_by_content));
         if pull.is_by_content && approvals.is_empty() && (!has_human_author || pushers.len() > 1) {
             notes.extend(describe_way_out(self.identity, &self.forge.name, &contributors));
@@ -108,7 +101,7 @@ impl ReviewContext<'_> {
         Ok(CoveringPullRequest {
             record,
             keys,
-            notes,
+            notes: notes.into_iter().map(String::from).collect(),
             writers,
             members,
         })
@@ -142,41 +135,35 @@ impl ReviewContext<'_> {
         pull: &MergedPullRequest,
         review: &ForgeReview,
         contributors: &BTreeSet<Principal>,
-    ) -> Result<ForgeApproval, String> {
+    ) -> Result<ForgeApproval, StoredText> {
         match review.decision {
             ReviewDecision::Approved => {}
-            ReviewDecision::ChangesRequested => Err("requested changes")?,
-            ReviewDecision::Dismissed => Err("had their review dismissed")?,
+            ReviewDecision::ChangesRequested => Err(stored_text::requested_changes())?,
+            ReviewDecision::Dismissed => Err(stored_text::review_dismissed())?,
         }
         if review.submitted_at > pull.merged_at {
-            Err("approved after the merge")?;
+            Err(stored_text::approved_after_merge())?;
         }
         if Some(review.submitted_at) <= pull.retargeted_at {
-            Err("approved before the base branch changed")?;
+            Err(stored_text::approved_before_retargeting())?;
         }
-        if review
-            .change
-            .ok_or("approved content that the forge can no longer show")?
-            != pull.change.digest()
-        {
-            Err("approved other content than was merged")?;
+        if review.change.ok_or_else(stored_text::approved_unknown_content)? != pull.change.digest() {
+            Err(stored_text::approved_other_content())?;
         }
         let login = self.forge.login(review.user.id);
         if contributors.contains(&self.identity.resolve_person(&login)) {
-            Err("wrote or pushed to the pull request")?;
+            Err(stored_text::wrote_pull_request())?;
         }
         let actor = self.map_person(&review.user, pull.is_by_content)?;
         let person = &actor.principal;
         let mut others = self.request.contributors.iter();
         if others.any(|other| self.identity.resolve_person(other) == *person) {
-            Err(format!("is {person}, a contributor of the request"))?;
+            Err(stored_text::is_contributor(person))?;
         }
         if *person == login
             && let Some(other) = find_person_without_account(self.request, self.identity, &self.forge.name)
         {
-            Err(format!(
-                "has no alias, and could be {other}, a contributor of the request; map either of them"
-            ))?;
+            Err(stored_text::may_be_contributor(&other))?;
         }
         // One person may have several accounts, and their objection from any of them stands.
         let is_later_objection = |other: &ForgeReview| {
@@ -185,13 +172,10 @@ impl ReviewContext<'_> {
                 && self.identity.resolve_person(&self.forge.login(other.user.id)) == *person
         };
         if pull.reviews.iter().any(is_later_objection) {
-            Err("requested changes later")?;
+            Err(stored_text::requested_changes_later())?;
         }
         if !can_review(self.request, self.lineage, &actor) {
-            Err(format!(
-                "is {person}, who is not a publisher of {}; a role of a group counts only if the forge's groups list them",
-                self.request.namespace
-            ))?;
+            Err(stored_text::is_no_publisher(person, &self.request.namespace))?;
         }
         Ok(ForgeApproval {
             principal: actor.principal,
@@ -207,16 +191,16 @@ impl ReviewContext<'_> {
     }
 
     /// Maps an account to a person by alias or team. The error completes a sentence that starts with its name.
-    fn map_person(&self, user: &ForgeUser, may_declare_bots: bool) -> Result<Actor, String> {
+    fn map_person(&self, user: &ForgeUser, may_declare_bots: bool) -> Result<Actor, StoredText> {
         if user.is_bot || self.forge.declares_bot(&user.name) {
-            Err("is a bot")?;
+            Err(stored_text::is_bot())?;
         }
         let login = self.forge.login(user.id);
         let (person, mut groups) = (self.identity.aliases.get(&login), self.team_groups(&login));
         if person.is_none() && !groups.is_empty() {
             // A team vouches for a bare ID, which the patterns would find ambiguous.
             if let Err(NonPersonReason::Excluded(_)) = self.identity.check_person(&login, &groups) {
-                Err("matches identity.humans.exclude")?;
+                Err(stored_text::is_excluded())?;
             }
             return Ok(Actor {
                 groups,
@@ -225,22 +209,16 @@ impl ReviewContext<'_> {
         }
         let person = person.ok_or_else(|| {
             if !self.forge.teams.is_empty() {
-                "is in none of the forge's teams and has no alias; add a person to a team, but list a bot in the \
-                 forge's bots instead"
-                    .to_owned()
+                stored_text::is_in_no_team()
             } else if may_declare_bots {
-                format!(
-                    "has no alias; if it is a person, map {login} in the cluster's identity.aliases, but list a bot in \
-                     the forge's bots instead"
-                )
+                stored_text::lacks_alias_or_is_bot(&login)
             } else {
-                // Replicas store this, so it is fixed for the entries of earlier cluster versions.
-                format!("has no alias; map {login} in the cluster's identity.aliases")
+                stored_text::lacks_alias(&login)
             }
         })?;
         groups.extend(self.forge.groups_of(person));
         let checked = self.identity.check_person(&login, &groups);
-        checked.map_err(|_| format!("is {person}, who does not count as a person"))?;
+        checked.map_err(|_| stored_text::is_no_person(person))?;
         Ok(Actor {
             groups,
             ..Actor::new(person.clone())
@@ -249,18 +227,16 @@ impl ReviewContext<'_> {
 }
 
 /// Says how a team gets on if its people are among the `contributors`. `None` if none of them is.
-pub(crate) fn describe_way_out(identity: &Identity, forge: &str, contributors: &BTreeSet<Principal>) -> Option<String> {
+pub(crate) fn describe_way_out(
+    identity: &Identity,
+    forge: &str,
+    contributors: &BTreeSet<Principal>,
+) -> Option<StoredText> {
     let people = contributors
         .iter()
         .filter(|name| name.realm != forge && identity.may_be_human(name));
-    let people: Vec<_> = people.map(ToString::to_string).collect();
-    let names = truncate(&people.join(", "), 256);
-    (!people.is_empty()).then(|| {
-        format!(
-            "it was written by {names}; if too few others can approve, a writer requests it in their own name, as with \
-             kubectl confman resubmit, and then any other publisher can"
-        )
-    })
+    let people: Vec<_> = people.collect();
+    (!people.is_empty()).then(|| stored_text::way_out_for_writers(&people))
 }
 
 fn display_name(user: &ForgeUser) -> String {

@@ -7,6 +7,7 @@ use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::publish_request::PublishRequest;
 use crate::request_names::{ById, RequestNames};
+use crate::stored_text::{self, StoredText};
 
 impl HeldChange {
     /// A queued, permanent change that was published at log `index`, and has no keys yet.
@@ -76,14 +77,14 @@ impl HeldChange {
     }
 
     /// How messages and audit events name this change.
-    pub(crate) fn name(&self) -> String {
+    pub(crate) fn name(&self) -> StoredText {
         self.name_in(&ById)
     }
 
-    pub(crate) fn name_in(&self, names: &dyn RequestNames) -> String {
+    pub(crate) fn name_in(&self, names: &dyn RequestNames) -> StoredText {
         match &self.request_id {
-            Some(id) => format!("request {}", names.name(id)),
-            None => format!("revision {}", self.index),
+            Some(id) => stored_text::change_of_request(&names.name(id)),
+            None => stored_text::change_at_revision(self.index),
         }
     }
 

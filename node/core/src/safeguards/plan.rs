@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{DEFAULT_BAKE, HealthRules, ReaderRules, ReaderStageRules, RolloutRules, Safeguards, StageRules};
 use crate::ids::Period;
+use crate::stored_text::{self, StoredText};
 
 /// Which of a namespace's rollout settings its ledger runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -212,15 +213,15 @@ impl RolloutPlan {
     }
 
     /// Names the joined rollouts for the audit log.
-    pub(crate) fn target(&self, scope: RolloutScope) -> String {
-        let mut names = Vec::from_iter(scope.has_readers().then(|| "HTTP readers".to_owned()));
+    pub(crate) fn target(&self, scope: RolloutScope) -> StoredText {
+        let mut names = Vec::from_iter(scope.has_readers().then(stored_text::http_readers));
         let projections = self
             .stages
             .last()
             .into_iter()
             .flat_map(|stage| stage.config_maps.keys());
-        names.extend(projections.map(|name| format!("projection {name}")));
-        names.extend(self.watch.as_ref().map(|_| "watch".to_owned()));
-        names.join(" and ")
+        names.extend(projections.map(|name| stored_text::projection(name)));
+        names.extend(self.watch.as_ref().map(|_| stored_text::watch()));
+        stored_text::joined_rollouts(names)
     }
 }

@@ -9,6 +9,7 @@ use crate::cluster_version::Feature;
 use crate::ids::{NamespacePath, Period};
 use crate::loosening::Loosening;
 use crate::principal::Principal;
+use crate::stored_text;
 
 /// Staged delivery to HTTP readers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,7 +158,8 @@ impl ReaderRules {
     pub(super) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
         // `common_rules` has the bake.
         let Self { stages, bake: _ } = next;
-        let mut found = self.common_rules().find_loosenings(&next.common_rules(), "the rollout");
+        let rollout = stored_text::the_rollout();
+        let mut found = self.common_rules().find_loosenings(&next.common_rules(), &rollout);
         let previous = |stage: &ReaderStageRules| self.stages.iter().find(|it| it.name == stage.name);
         let last_kept = stages.iter().rposition(|stage| previous(stage).is_some());
         for (position, after) in stages.iter().enumerate() {
@@ -175,18 +177,23 @@ impl ReaderRules {
                 soak: _,
                 health: _,
             } = after;
+            let stage = stored_text::stage_of(name, &rollout);
             let what = match previous(after) {
-                None if Some(position) < last_kept => "is added before another",
-                Some(before) if after.selects_more_than(before) => "selects more readers",
-                Some(before) if *namespaces != before.namespaces => "has other namespaces",
-                Some(before) if before.is_manual && !*is_manual => "no longer waits for promote",
-                Some(before) if before.accepts_checks && !*accepts_checks => "no longer accepts checks",
-                Some(before) if before.restart && !*restart => "no longer restarts pods",
-                Some(before) if before.per_workload && !*per_workload => "no longer tries each workload",
+                None if Some(position) < last_kept => stored_text::stage_added_early(&stage),
+                Some(before) if after.selects_more_than(before) => stored_text::stage_selects_more(&stage),
+                Some(before) if *namespaces != before.namespaces => stored_text::stage_has_other_namespaces(&stage),
+                Some(before) if before.is_manual && !*is_manual => stored_text::stage_no_longer_waits(&stage),
+                Some(before) if before.accepts_checks && !*accepts_checks => {
+                    stored_text::stage_no_longer_accepts_checks(&stage)
+                }
+                Some(before) if before.restart && !*restart => stored_text::stage_no_longer_restarts(&stage),
+                Some(before) if before.per_workload && !*per_workload => {
+                    stored_text::stage_no_longer_tries_each(&stage)
+                }
                 Some(_) | None => continue,
             };
-            let what = format!("stage {name} of the rollout {what}");
-            found.push(Loosening::with_content(&what, after));
+
+            found.push(Loosening::with_content(what, after));
         }
         found
     }

@@ -3,6 +3,7 @@
 use crate::ids::RequestId;
 use crate::publish_request::PublishRequest;
 use crate::state::StateView;
+use crate::stored_text::marks;
 
 impl PublishRequest {
     /// Returns whether an erasure has removed the reason.
@@ -35,6 +36,6 @@ fn is_erased<V: StateView>(view: &V, text: Option<&str>, written_at: u64) -> Res
 }
 
 fn named_erasure(text: &str) -> Option<RequestId> {
-    let (_, id) = text.strip_suffix(']')?.rsplit_once("[erased by ")?;
+    let (_, id) = text.strip_suffix(']')?.rsplit_once(marks::ERASED_BY)?;
     RequestId::parse(id).ok()
 }

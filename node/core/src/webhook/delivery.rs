@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
 use crate::ids::{NamespacePath, Timestamp};
+use crate::stored_text;
 
 use super::{TargetName, WebhookEvent};
 
@@ -94,23 +95,24 @@ impl FailureCause {
 
 impl fmt::Display for FailureCause {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::TargetRemoved => "the target was removed",
-            Self::SecretUnusable => "the secret file cannot be used for this namespace",
-            Self::NameUnresolved => "the name of the host has no address",
-            Self::AddressForbidden => "the host has an address that is not connected to",
-            Self::ConnectFailed => "no connection",
-            Self::TlsFailed => "tls failed, is the certificate trusted?",
-            Self::TimedOut => "no answer in time",
-            Self::AnswerBroken => "the answer broke off or was not http",
-        })
+        let text = match self {
+            Self::TargetRemoved => stored_text::target_removed(),
+            Self::SecretUnusable => stored_text::secret_unusable(),
+            Self::NameUnresolved => stored_text::name_unresolved(),
+            Self::AddressForbidden => stored_text::address_forbidden(),
+            Self::ConnectFailed => stored_text::connect_failed(),
+            Self::TlsFailed => stored_text::tls_failed(),
+            Self::TimedOut => stored_text::timed_out(),
+            Self::AnswerBroken => stored_text::answer_broken(),
+        };
+        text.fmt(formatter)
     }
 }
 
 impl fmt::Display for DeliveryResult {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Delivered { status } | Self::Refused { status, .. } => write!(formatter, "answered {status}"),
+            Self::Delivered { status } | Self::Refused { status, .. } => stored_text::answered(*status).fmt(formatter),
             Self::Failed { cause } => cause.fmt(formatter),
         }
     }

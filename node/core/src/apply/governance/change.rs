@@ -52,7 +52,7 @@ impl DesiredNamespace<'_> {
             claim: self.claim(),
             governance_stamp: self.stamp_digest(),
             stamped_at: self.claim.map(|(_, stamp)| stamp.statement.time),
-            loosens: Loosening::summarize(&loosened),
+            loosens: Loosening::summarize(&loosened).into(),
             loosened: Loosening::assign_authors(loosened, earlier_loosenings, &self.caller.principal_and_login()),
             scope: if self.is_partial {
                 SettingsScope::Fields(in_force.differing_fields(self.settings))

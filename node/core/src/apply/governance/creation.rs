@@ -12,6 +12,7 @@ use crate::audit::AuditAction;
 use crate::cluster_version::{BindingVersion, Feature};
 use crate::deploy_scope::{DEPLOYS_LABEL, DeployScopes};
 use crate::ids::{ConfigKey, NamespacePath};
+use crate::loosening::Loosening;
 use crate::namespace::{
     ConfigNamespace, Governance, NamespaceSettings, Workflow, effective_retention, effective_workflow,
     inheritance_chain, iter_lineage,
@@ -20,6 +21,7 @@ use crate::outcome::Rejection;
 use crate::principal::Actor;
 use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
+use crate::stored_text;
 
 use super::change::{DesiredNamespace, declared_outcome, write_namespace};
 use super::request::open_governance_request;
@@ -86,14 +88,14 @@ pub(crate) fn create_namespace<V: StateView>(
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
     let is_looser = shortens_all_copies(governance, ancestors) || has_looser_workflow;
     let causes = [
-        (is_recreated, "existed before"),
-        (is_late_parent, "is new above existing namespaces"),
-        (cuts_off_readers, "may be read as a Spring profile"),
-        (is_looser, "is new"),
+        (is_recreated, stored_text::namespace_existed(desired.path)),
+        (is_late_parent, stored_text::namespace_is_late_parent(desired.path)),
+        (cuts_off_readers, stored_text::namespace_may_be_profile(desired.path)),
+        (is_looser, stored_text::namespace_is_new(desired.path)),
     ];
     let reason = if let Some((_, cause)) = causes.into_iter().find(|(applies, _)| *applies) {
         let is_withheld = withhold_loosenings(context, desired, &mut namespace, free_workflow, ancestors)?;
-        is_withheld.then(|| format!("{} {cause}", desired.path))
+        is_withheld.then_some(cause)
     } else {
         let partial = initial_roles::split_initial_roles(context, &lineage_of(&namespace))?;
         if let Some(partial) = &partial {
@@ -105,7 +107,7 @@ pub(crate) fn create_namespace<V: StateView>(
             namespace.settings.labels.remove(DEPLOYS_LABEL);
         }
         let reason = partial.map(|partial| partial.reason);
-        reason.or_else(|| (source.is_some() || accepts_deploys).then(|| format!("{} is new", desired.path)))
+        reason.or_else(|| (source.is_some() || accepts_deploys).then(|| stored_text::namespace_is_new(desired.path)))
     };
     if namespace.settings.governance.schema.is_some() {
         namespace.schema_bound_at = BindingVersion::at(context.cluster()?.version);
@@ -129,7 +131,7 @@ pub(crate) fn create_namespace<V: StateView>(
     };
     let loosened = find_loosenings(context, &namespace, desired.settings, ancestors)?;
     let mut change = desired.to_settings_change(&namespace.settings, loosened, &[]);
-    change.loosens = format!("{reason}: {}", change.loosens);
+    change.loosens = reason.followed_by(Some(&Loosening::summarize(&change.loosened))).into();
     let change = GovernanceChange::Settings(change);
     open_governance_request(context, journal, desired.caller, &lineage_of(&namespace), change)
 }

@@ -1,11 +1,13 @@
 //! Checks which paths a `ConfigNamespace` object may declare, given its Kubernetes namespace and its existing claim.
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, check_kubernetes_name, invalid_field};
+use crate::apply::refusal::Refusal;
 use crate::delegation::Delegations;
 use crate::ids::NamespacePath;
 use crate::namespace::Claim;
 use crate::outcome::Rejection;
 use crate::state::StateView;
+use crate::stored_text;
 
 /// Checks that the object in `claim` may declare `path`.
 ///
@@ -29,7 +31,10 @@ pub(crate) fn check_may_declare<V: StateView>(
     }
     let claimed = context.view.claimed_path(kubernetes_namespace, name);
     match claimed.map_err(ApplyError::Storage)? {
-        Some(other) if other != *path => Err(invalid_field("path", format!("{claim} already declares {other}")))?,
+        Some(other) if other != *path => Err(Refusal::invalid_field(
+            "path",
+            stored_text::already_declares(claim, &other),
+        ))?,
         Some(_) | None => Ok(()),
     }
 }

@@ -13,6 +13,7 @@ use crate::namespace::{
 use crate::outcome::Rejection;
 use crate::principal::Actor;
 use crate::state::{Change, Occupant, StateView};
+use crate::stored_text;
 
 use super::change::GovernanceAudit;
 use super::rules;
@@ -64,7 +65,7 @@ pub(crate) fn find_loosenings<V: StateView>(
         // The labels hold the rollout safeguards.
         namespace.settings.labels.clear();
     } else if inherits_values(context, lineage)? {
-        loosened.push(Loosening::new("its readers lose the inherited values".to_owned()));
+        loosened.push(Loosening::new(stored_text::readers_lose_inherited_values()));
     }
     let inherited = NamespaceSettings::from_governance(Governance::inherited());
     loosened.extend(rules::find_loosenings(context, &namespace, &inherited, ancestors)?);

@@ -3,16 +3,17 @@
 //!
 //! A deleted key counts too, because it stays final. So no change of values, and no undo, is refused for this reason.
 
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
+use crate::apply::refusal::Refusal;
 use crate::cluster_version::Feature;
 use crate::effect::inheriting_descendants;
 use crate::entry::ConfigEntry;
 use crate::folder_owner;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
-use crate::outcome::Rejection;
 use crate::setting_name::FOLDER_SEPARATOR;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
 /// Rejects marking `entry` as final while a namespace hides it.
 pub(super) fn check_new_final_key<V: StateView>(context: &Context<'_, V>, entry: &ConfigEntry) -> ApplyResult<(), V> {
@@ -21,10 +22,10 @@ pub(super) fn check_new_final_key<V: StateView>(context: &Context<'_, V>, entry:
         && key.as_str().contains(FOLDER_SEPARATOR)
         && let Some((hiding, _)) = find_hiding_namespace(context, &entry.namespace, std::slice::from_ref(entry))?
     {
-        let detail = format!(
-            "the namespace {hiding} hides {key} from Consul's readers; delete that namespace, or rename the key"
-        );
-        Err(invalid_field("final", detail))?;
+        Err(Refusal::invalid_field(
+            "final",
+            stored_text::final_key_is_hidden(&hiding, key),
+        ))?;
     }
     Ok(())
 }
@@ -42,13 +43,18 @@ pub(super) fn check_new_namespace<V: StateView>(
             .flat_map(|it| folder_paths(&it.path, &entry.key))
             .any(|it| it == *path)
         {
-            Err(would_hide("path", path, entry, "choose another name"))?;
+            Err(would_hide("path", path, entry, stored_text::rename_or_unmark()))?;
         }
     }
     if namespace.settings.governance.inherit
         && let Some((hiding, entry)) = find_hiding_namespace(context, path, &entries)?
     {
-        Err(would_hide("path", &hiding, entry, "delete that namespace"))?;
+        Err(would_hide(
+            "path",
+            &hiding,
+            entry,
+            stored_text::delete_namespace_or_unmark(),
+        ))?;
     }
     Ok(())
 }
@@ -61,19 +67,22 @@ pub(super) fn check_new_inheritance<V: StateView>(
 ) -> ApplyResult<(), V> {
     let entries = inherited_entries(context, ancestors)?;
     if let Some((hiding, entry)) = find_hiding_namespace(context, path, &entries)? {
-        Err(would_hide("inherit", &hiding, entry, "delete that namespace"))?;
+        Err(would_hide(
+            "inherit",
+            &hiding,
+            entry,
+            stored_text::delete_namespace_or_unmark(),
+        ))?;
     }
     Ok(())
 }
 
-fn would_hide(field: &str, hiding: &NamespacePath, entry: &ConfigEntry, advice: &str) -> Rejection {
-    let ConfigEntry { namespace, key, .. } = entry;
-    let when = entry.live.map_or(" once that deleted key returns", |_| "");
-    let detail = format!(
-        "{hiding} would hide the final key {key} of {namespace} from Consul's readers{when}; {advice}, or have that key \
-         made overridable"
-    );
-    invalid_field(field, detail)
+fn would_hide(field: &str, hiding: &NamespacePath, entry: &ConfigEntry, advice: StoredText) -> Refusal {
+    let mut problem = stored_text::would_hide_final_key(hiding, &entry.key, &entry.namespace);
+    if entry.live.is_none() {
+        problem = stored_text::once_key_returns(&problem);
+    }
+    Refusal::invalid_field(field, problem.with_clause(Some(advice)))
 }
 
 /// The final nested keys that a child of the first of `ancestors` would inherit.

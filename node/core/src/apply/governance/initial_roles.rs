@@ -12,11 +12,12 @@ use crate::namespace::{
 };
 use crate::principal::Principal;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
 /// The roles that take effect immediately, and why the others wait for a second admin.
 pub(crate) struct PartialGrant {
     pub(crate) granted: RoleAssignments,
-    pub(crate) reason: String,
+    pub(crate) reason: StoredText,
 }
 
 /// Splits the roles of the new namespace at the start of `lineage`. Returns `None` if all can be granted immediately.
@@ -36,8 +37,8 @@ pub(crate) fn split_initial_roles<V: StateView>(
     let overrides_parent =
         grants_new_right(roles, ancestors, Action::Publish) && could_be_spring_profile(context, new, ancestors)?;
     let reason = match (exposes_secrets, overrides_parent) {
-        (true, _) => "it inherits secrets",
-        (false, true) => "as a Spring profile it would override the values that its parent's readers get",
+        (true, _) => stored_text::new_namespace_inherits_secrets(&new.path),
+        (false, true) => stored_text::new_namespace_overrides_parent(&new.path),
         (false, false) => return Ok(None),
     };
     let mut granted = roles.clone();
@@ -49,10 +50,7 @@ pub(crate) fn split_initial_roles<V: StateView>(
         });
     }
     granted.retain(|_, subjects| !subjects.is_empty());
-    Ok(Some(PartialGrant {
-        granted,
-        reason: format!("{} is new, and {reason}", new.path),
-    }))
+    Ok(Some(PartialGrant { granted, reason }))
 }
 
 fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> ApplyResult<bool, V> {

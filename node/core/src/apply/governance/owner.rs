@@ -5,19 +5,21 @@ use std::collections::BTreeSet;
 use super::change::write_namespace;
 use super::rules::settings_audit_change;
 use crate::access::Role;
-use crate::apply::context::{ApplyResult, Context, invalid_field};
+use crate::apply::context::{ApplyResult, Context};
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::refusal::Refusal;
 use crate::audit::AuditAction;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
 use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, OmittedFields};
 use crate::outcome::Rejection;
-use crate::ownership::{REVIEW_IS_ON, are_two_people, describe_owner};
+use crate::ownership::are_two_people;
 use crate::principal::Principal;
 use crate::publish_request::{GovernanceChange, PublishRequest};
 use crate::reviewers::new_admins;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 
 /// Returns whether `request` would no longer do to the owner what it said at submission.
 pub(crate) fn has_other_effect_on_owner(
@@ -78,23 +80,20 @@ fn pass_ownership(journal: &mut Journal, mut cluster: ClusterRecord, root: &Conf
     journal.put(Change::PutCluster(cluster));
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::nodes(), &root.path)
         .change(settings_audit_change(Some(&root.settings), &root.settings));
-    journal.record_event(event.comment(Some(&describe_owner(successor))));
+    journal.record_event(event.comment(stored_text::owned_by(successor)));
 }
 
 /// Rejects turning review on while the object that declares `root` has approval off. Its spec would no longer be in
 /// force, and its next edit would ask to turn approval off again.
-pub(super) fn check_object_allows_review(cluster: &ClusterRecord, root: &ConfigNamespace) -> Result<(), Rejection> {
+pub(super) fn check_object_allows_review(cluster: &ClusterRecord, root: &ConfigNamespace) -> Result<(), Refusal> {
     let admins = root.settings.governance.roles.get(&Role::Admin).into_iter().flatten();
     if let Some(claim) = &root.claim
         && cluster.identity.owner.is_some()
         && root.own_workflow().is_some_and(|workflow| !workflow.require_approval)
         && are_two_people(admins, &cluster.identity)
     {
-        let detail = format!(
-            "two people as admins of / turn review on, but ConfigNamespace {claim} declares / without approval; set \
-             requireApproval: true and minApprovers: 1 in its workflow too"
-        );
-        return Err(invalid_field("workflow.requireApproval", detail));
+        let detail = stored_text::object_has_review_off(claim);
+        return Err(Refusal::invalid_field("workflow.requireApproval", detail));
     }
     Ok(())
 }
@@ -124,5 +123,5 @@ pub(crate) fn turn_review_on<V: StateView>(
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::nodes(), &root.path)
         .change(settings_audit_change(Some(&root.settings), &reviewed.settings));
     write_namespace(journal, reviewed);
-    journal.record_event(event.comment(Some(REVIEW_IS_ON)));
+    journal.record_event(event.comment(stored_text::review_is_on()));
 }

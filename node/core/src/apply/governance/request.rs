@@ -25,6 +25,7 @@ use crate::publish_request::{
 use crate::reviewers::new_admins;
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::{Change, StateView};
+use crate::stored_text::{self, StoredText};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
@@ -123,8 +124,8 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     }
     request.requirements.accepts_more_deploys =
         context.has(Feature::DeployFloors) && accepts_more_deploys(&request, current);
-    let reason = request.reason().map(str::to_owned);
-    let mut submitted = submission_step(context, identity, caller, reason.as_deref());
+    let reason = StoredText::comment_of(&request);
+    let mut submitted = submission_step(context, identity, caller, reason.clone());
     submitted
         .groups
         .extend(&caller.actor.groups & &request.requirements.new_root_admins);
@@ -148,7 +149,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &current.path);
     let event = event.caller(caller, groups).for_request(&request);
-    journal.record_event(event.comment(reason.as_deref()));
+    journal.record_event(event.comment(reason));
     journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;
     // A recovery must not displace the request of the object that manages `/`.
     journal.put_all(link.filter(|_| !request.is_admin_recovery()));
@@ -240,7 +241,7 @@ pub(crate) fn withdraw_replaced_request<V: StateView>(
     caller: &Caller,
 ) -> ApplyResult<(), V> {
     if let Some(mut request) = load_last_request(context, id)?.filter(|it| !it.state.is_final()) {
-        let comment = Some("newer settings were asked for");
+        let comment = Some(stored_text::newer_settings_requested());
         withdraw_open_request(context, journal, Some(caller), comment, &mut request);
     }
     Ok(())

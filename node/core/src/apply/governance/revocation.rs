@@ -20,9 +20,7 @@ use crate::ownership::are_two_people;
 use crate::principal::Principal;
 use crate::proposal::{DeclaredAccess, DeclaredRoles, RecoverCluster};
 use crate::state::StateView;
-
-const ROLES_COMMENT: &str = "cluster-recovered: the roles follow the manifest";
-const LOGINS_COMMENT: &str = "cluster-recovered: the logins follow the manifest";
+use crate::stored_text;
 
 /// Returns `recovered` without the ways to log in that the manifest does not allow.
 pub(crate) fn revoke_undeclared_logins(
@@ -44,7 +42,7 @@ pub(crate) fn revoke_undeclared_logins(
             &Principal::operator(),
             &NamespacePath::root(),
         );
-        journal.record_event(event.comment(Some(LOGINS_COMMENT)));
+        journal.record_event(event.comment(stored_text::logins_follow_manifest()));
     }
     identity
 }
@@ -158,6 +156,6 @@ fn write_roles<V: StateView>(
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::operator(), &namespace.path)
         .change(settings_audit_change(Some(&recovered.settings), &namespace.settings));
     write_namespace(journal, namespace.clone());
-    journal.record_event(event.comment(Some(ROLES_COMMENT)));
+    journal.record_event(event.comment(stored_text::roles_follow_manifest()));
     namespace
 }

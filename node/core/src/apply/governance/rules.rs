@@ -18,6 +18,7 @@ use self::workflow::{channel_loosenings, workflow_loosenings};
 pub(crate) use self::workflow::{check_workflow, check_workflow_in_hierarchy, find_inherited_workflow_loosening};
 use crate::access::Role;
 use crate::apply::context::{ApplyResult, Context, Lineage, check_length, invalid_field};
+use crate::apply::refusal::Refusal;
 use crate::audit::AuditChange;
 use crate::cluster_version::Feature;
 use crate::deploy_scope::{DEPLOYS_LABEL, DeployScopes};
@@ -29,10 +30,9 @@ use crate::namespace::{
 };
 use crate::outcome::Rejection;
 use crate::review_rules::InvalidRule;
-use crate::safeguards::{
-    MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, SAFEGUARDS_MIN_CLUSTER_VERSION, Safeguards, validate_label,
-};
+use crate::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, Safeguards, validate_label};
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 use crate::webhook::WebhookTarget;
 
 /// The audit record of a settings change: the governance digests before and after.
@@ -43,13 +43,13 @@ pub(crate) fn settings_audit_change(before: Option<&NamespaceSettings>, after: &
 pub(crate) fn check_settings<V: StateView>(
     context: &Context<'_, V>,
     settings: &NamespaceSettings,
-) -> Result<(), Rejection> {
+) -> Result<(), Refusal> {
     let source = settings.governance.review_rules.pull_requests.as_ref();
     if source.is_some_and(|it| it.repository_id == 0) && !context.has(Feature::Contribution) {
-        return Err(invalid_field(
+        Err(invalid_field(
             "workflow.pullRequests.repositoryId",
             "must be set before cluster version 4",
-        ));
+        ))?;
     }
     let NamespaceSettings {
         display_name,
@@ -83,11 +83,8 @@ pub(crate) fn check_settings<V: StateView>(
     check_length("owner", owner.as_deref(), Governance::MAX_OWNER_BYTES)?;
     let subjects = roles.values().map(BTreeSet::len).sum::<usize>();
     if subjects > Governance::MAX_SUBJECTS {
-        let limit = Governance::MAX_SUBJECTS;
-        return Err(invalid_field(
-            "roles",
-            format!("{subjects} subjects given, the limit is {limit}"),
-        ));
+        let detail = stored_text::too_many_subjects(subjects, Governance::MAX_SUBJECTS);
+        return Err(Refusal::invalid_field("roles", detail));
     }
     check_labels(context, labels)?;
     WebhookTarget::validate_targets(webhooks).map_err(|error| invalid_field("webhooks", error.to_string()))?;
@@ -102,7 +99,7 @@ pub(crate) fn check_settings<V: StateView>(
     match workflow {
         Some(workflow) => check_workflow("workflow", *workflow, context.cluster()?.version),
         None if review_rules.is_empty() => Ok(()),
-        None => Err(invalid_field("workflow", "approvers and pullRequests need a workflow")),
+        None => Err(Refusal::invalid_field("workflow", stored_text::rules_need_workflow())),
     }
 }
 
@@ -136,41 +133,44 @@ fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
     }
 }
 
-fn supports_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
-    let cluster = context.cluster_if_initialised();
-    cluster.is_some_and(|cluster| cluster.version >= SAFEGUARDS_MIN_CLUSTER_VERSION)
-}
-
 /// The rollout safeguards in `settings`. Empty before cluster version 3, when the safeguards label had no meaning.
 pub(crate) fn effective_safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
-    if supports_safeguards(context) {
+    if context.has(Feature::Safeguards) {
         settings.safeguards()
     } else {
         Safeguards::default()
     }
 }
 
-fn check_labels<V: StateView>(context: &Context<'_, V>, labels: &BTreeMap<String, String>) -> Result<(), Rejection> {
+fn check_labels<V: StateView>(context: &Context<'_, V>, labels: &BTreeMap<String, String>) -> Result<(), Refusal> {
     let (given, limit) = (labels.len(), NamespaceSettings::MAX_LABELS);
     if given > limit {
-        return Err(invalid_field("labels", format!("{given} given, the limit is {limit}")));
+        return Err(Refusal::invalid_field(
+            "labels",
+            stored_text::too_many_labels(given, limit),
+        ));
     }
     labels.iter().try_for_each(|(name, value)| {
         if name.is_empty() {
-            return Err(invalid_field("labels", "a name is empty"));
+            Err(invalid_field("labels", "a name is empty"))?;
         }
         if context.has(Feature::Deploys) && name == DEPLOYS_LABEL {
-            return DeployScopes::parse(value)
+            return DeployScopes::read(value)
                 .map(drop)
-                .map_err(|detail| invalid_field("labels", detail));
+                .map_err(|detail| Refusal::invalid_field("labels", detail));
         }
-        if supports_safeguards(context) && name == SAFEGUARDS_LABEL {
+        if context.has(Feature::Safeguards) && name == SAFEGUARDS_LABEL {
             check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
-            let invalid = |error| invalid_field("labels", format!("{name} does not describe rollouts: {error}"));
+            let invalid =
+                |error| Refusal::invalid_field("labels", stored_text::label_describes_no_rollouts(name, &error));
             return Safeguards::parse(value).map(drop).map_err(invalid);
         }
         check_length("labels", Some(name), NamespaceSettings::MAX_LABEL_NAME_BYTES)?;
-        check_length("labels", Some(value), NamespaceSettings::MAX_LABEL_VALUE_BYTES)
+        Ok(check_length(
+            "labels",
+            Some(value),
+            NamespaceSettings::MAX_LABEL_VALUE_BYTES,
+        )?)
     })
 }
 
@@ -212,8 +212,7 @@ pub(crate) fn find_loosenings<V: StateView>(
     updated.settings.governance.workflow = *workflow;
     updated.settings.governance.history_retention = *history_retention;
     let lineage = |own| std::iter::once(own).chain(iter_lineage(ancestors));
-    let inherits =
-        (before.inherit != *inherit).then(|| format!("inherit changes from {} to {inherit}", before.inherit));
+    let inherits = (before.inherit != *inherit).then(|| stored_text::inherit_changes(before.inherit, *inherit));
     let (old_workflow, new_workflow) = (effective_workflow(lineage(old)), effective_workflow(lineage(&updated)));
     let old_channels = effective_channels(lineage(old));
     let new_channels = match (old_workflow.channels, new_workflow.channels) {
@@ -225,12 +224,15 @@ pub(crate) fn find_loosenings<V: StateView>(
     };
     let looser = workflow_loosenings(old_workflow, new_workflow, context.cluster()?)
         .chain(channel_loosenings(old_channels, new_channels));
-    let workflow = describe_field_change("workflow", workflow.is_some(), looser);
+    let workflow = describe_field_change(looser, workflow.is_none().then(stored_text::workflow_removed));
     let retention = retention_loosening(
         effective_retention(lineage(old)),
         effective_retention(lineage(&updated)),
     );
-    let retention = describe_field_change("historyRetention", history_retention.is_some(), retention.into_iter());
+    let retention = describe_field_change(
+        retention,
+        history_retention.is_none().then(stored_text::retention_removed),
+    );
     let last_admins = match [before, new].map(|it| it.roles.get(&Role::Admin).filter(|_| old.path.is_root())) {
         [Some(before), after] => root_admins_loosening(context.cluster()?, before, after.unwrap_or(&BTreeSet::new())),
         [None, _] => None,
@@ -250,19 +252,19 @@ pub(crate) fn find_loosenings<V: StateView>(
 fn freeze_loosening(before: Option<&Freeze>, after: Option<&Freeze>, now: Timestamp) -> Option<Loosening> {
     before.filter(|before| before.is_lifted_by(after, now))?;
     Some(match after {
-        Some(after) => Loosening::with_content("freeze is shortened", &(after.from, after.until)),
-        None => Loosening::new("freeze is lifted early".to_owned()),
+        Some(after) => Loosening::with_content(stored_text::freeze_shortened(), &(after.from, after.until)),
+        None => Loosening::new(stored_text::freeze_lifted()),
     })
 }
 
-/// Returns the loosenings in `lines` if `field` is still set, or else one line that says that it was removed. That line
+/// Returns the loosenings of a field in `lines`, or only its `removal` if it is no longer set. That line
 /// leaves out the inherited values that would then apply, since they may change during the review.
-fn describe_field_change(field: &str, is_set: bool, lines: impl Iterator<Item = String>) -> Vec<String> {
-    let lines: Vec<String> = lines.collect();
-    if is_set || lines.is_empty() {
-        return lines;
+fn describe_field_change(lines: impl IntoIterator<Item = StoredText>, removal: Option<StoredText>) -> Vec<StoredText> {
+    let lines: Vec<StoredText> = lines.into_iter().collect();
+    match removal {
+        Some(removal) if !lines.is_empty() => vec![removal],
+        Some(_) | None => lines,
     }
-    vec![format!("{field} is taken away")]
 }
 
 /// The rejection for a loosening that the caller may not make alone.

@@ -10,6 +10,7 @@ use crate::ids::{NamespacePath, Timestamp};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::state::{Change, StateView};
+use crate::stored_text::StoredText;
 
 /// Rejects a key that has an invalid ID, is not a valid Ed25519 key, has expired, or expires too far in the future.
 pub(crate) fn validate_stamp_key(key: &StampKey, now: Timestamp) -> Result<(), Rejection> {
@@ -50,11 +51,11 @@ pub(crate) fn is_registered<V: StateView>(context: &Context<'_, V>, key: &StampK
     }
 }
 
-/// Stores a key and audits it as the operator's action. `reason` says what signed or retired the key.
-pub(crate) fn write_stamp_key(journal: &mut Journal, key: &StampKey, reason: &str) {
+/// Stores a key and audits it as the operator's action. `comment` says what signed or retired the key.
+pub(crate) fn write_stamp_key(journal: &mut Journal, key: &StampKey, comment: StoredText) {
     journal.put(Change::PutStampKey(key.clone()));
     let (operator, root) = (Principal::operator(), NamespacePath::root());
     let event = AuditEventBuilder::new(AuditAction::StampKeyRegistered, &operator, &root);
-    let comment = format!("{} {reason}", key.key_id);
-    journal.record_event(event.comment(Some(&comment)));
+
+    journal.record_event(event.comment(comment));
 }

@@ -12,6 +12,7 @@ use crate::proposal::Command;
 use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout};
 use crate::safeguards::RolloutScope;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::unsettled::History;
 
 const WAY_OUT: &str = "submit the values that you want for review";
@@ -132,10 +133,7 @@ impl Ending<'_> {
         let lineage = context.lineage(&owner.path)?;
         let above = governing_rollout(inheritance_chain(iter_lineage(&lineage)).skip(1));
         let listed_above = above.map(|(_, above)| above.indexes(|_| true)).unwrap_or_default();
-        let cause = format!(
-            "it lists values of {}, which was undone; a retry delivers only its other keys",
-            self.ended.name()
-        );
+        let cause = stored_text::lists_undone_values(&self.ended.name()).into();
         rollout.withdraw(&(&incomplete - &listed_above), &HeldState::Failed(cause), index);
         Ok(())
     }
@@ -157,7 +155,7 @@ impl Ending<'_> {
             let carries_it = needs.any(|(key, needed)| *needed == ended.index && entry.versions.contains_key(key));
             if carries_it && entry.is_queued() && !entry.is_activation() && matches!(state, Some(HeldState::Failed(_)))
             {
-                entry.state = HeldState::Failed(format!("it carries values of {}, which failed", ended.name()));
+                entry.state = HeldState::Failed(stored_text::carries_failed_values(&ended.name()).into());
                 entry.failed_at = Some(index);
             }
         }
@@ -174,7 +172,7 @@ impl Ending<'_> {
         let mut restore = self.restore.change.clone();
         restore.request_id.clone_from(&self.ended.request_id);
         if self.ended.is_temporary() {
-            restore.state = HeldState::Failed("its end restores a value that never finished a rollout".to_owned());
+            restore.state = HeldState::Failed(stored_text::restores_unproven_value().into());
         }
         rollout.enqueue(restore);
     }

@@ -3,10 +3,12 @@
 use crate::apply::context::{ApplyResult, Context, Lineage, invalid_field, new_request_id};
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::Journal;
+use crate::apply::refusal::Refusal;
 use crate::apply::steps::new_step;
 use crate::ids::Period;
 use crate::publish_request::{PublishRequest, Requirements, StepKind, TemporaryState, Terms};
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 use crate::verdict::Verdict;
 
 use super::decide::{require_approvals, stale_reason};
@@ -26,12 +28,14 @@ pub(crate) fn publish_activation<V: StateView>(
     let effect = effect_of_request(context, standby, lineage, verdict)?;
     let effect = effect.as_ref();
     if let Some(why) = stale_reason(context, standby, effect)? {
-        Err(invalid_field("standby", format!("{why}; submit it again")))?;
+        let rejection = invalid_field("standby", format!("{why}; submit it again"));
+        Err(Refusal::new(rejection, stored_text::standby_outdated(&why)))?;
     }
     let mut standby = standby.clone();
     let approvers = require_approvals(context, &mut standby, lineage, effect)?;
     check_reading_is_recent(context, &standby, lineage)?;
-    let submission = new_step(context, StepKind::Submitted, publisher.principal(), standby.reason());
+    let reason = StoredText::comment_of(&standby);
+    let submission = new_step(context, StepKind::Submitted, publisher.principal(), reason);
     let mut activation = PublishRequest {
         id: new_request_id(context)?,
         object: None,

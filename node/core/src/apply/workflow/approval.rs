@@ -9,6 +9,7 @@ use crate::effect::Effect;
 use crate::outcome::Outcome;
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::verdict::Verdict;
 
 use super::decide::{ApprovalTally, supersede_approved, tally_approvals};
@@ -98,7 +99,7 @@ pub(super) fn replace_namesakes<V: StateView>(
         }
         let mut other = context.load_request(id)?;
         if other.state == RequestState::Approved && other.terms.standby == standby.terms.standby {
-            let note = format!("replaced by request {}", standby.id);
+            let note = stored_text::standby_replaced_by(&standby.id);
             supersede_approved(context, journal, &mut other, lineage, note)?;
         }
     }

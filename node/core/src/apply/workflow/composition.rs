@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace};
+use crate::apply::refusal::Refusal;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::effect::spring_may_merge;
@@ -10,6 +11,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::outcome::Rejection;
 use crate::publish_request::{Operation, PublishRequest, RequestedChange};
 use crate::state::StateView;
+use crate::stored_text;
 use crate::unsettled::{Changed, History, Layer, Withheld};
 
 /// A request whose key has had more versions than this since its submission is outdated.
@@ -48,7 +50,7 @@ pub(super) fn check_replaces_nothing_unseen<V: StateView>(
         if let Changed::Temporarily(later) = changed
             && !composes_with_later_versions(context, request, &change, context.last_version(namespace, key)?)?
         {
-            Err(later.refuse(format!("{key} has a temporary value that is newer than this request")))?;
+            Err(Refusal::unsettled(&later, stored_text::newer_temporary_value(key)))?;
         }
     }
     Ok(())

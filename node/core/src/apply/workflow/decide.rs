@@ -1,11 +1,12 @@
 //! Counts a request's approvals under the current policy and roles, and detects when the request's base has changed.
 
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, invalid_field};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace};
 use crate::apply::governance::base::{content_digest, depends_on_revision, weakens_other_rules};
 use crate::apply::governance::deletion::find_occupant;
 use crate::apply::governance::owner::has_other_effect_on_owner;
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::refusal::Refusal;
 use crate::apply::steps::new_step;
 use crate::audit::AuditAction;
 use crate::effect::Effect;
@@ -17,6 +18,7 @@ use crate::publish_request::{PublishRequest, RequestSpec, RequestState, Requirem
 use crate::reviewers::{Approvals, count_approvals, required_in_confman};
 use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
+use crate::stored_text::{self, StoredText};
 use crate::unsettled::History;
 use crate::webhook::WebhookEvent;
 
@@ -80,26 +82,33 @@ pub(crate) fn require_approvals<V: StateView>(
         return Ok(approvals.approvers);
     }
     let counted = u8::try_from(approvals.approvers.len()).unwrap_or(u8::MAX);
-    let missing = match approvals.unmet_rules.first() {
-        _ if !approvals.has_all_sides || counted < approvals.required => String::new(),
+    let (required, needs_admin) = (approvals.required, !approvals.has_all_sides);
+    let (missing, stored) = match approvals.unmet_rules.first() {
+        _ if needs_admin => (String::new(), stored_text::needs_admin()),
+        _ if counted < required => (String::new(), stored_text::too_few_approvals(counted, required)),
         // The rule's namespace is left out, since it may be a descendant that the caller cannot read.
-        Some(unmet) => unmet.required.rule.to_string(),
-        None => format!("{} more of its approvals in Confman", approvals.missing_native),
+        Some(unmet) => (
+            unmet.required.rule.to_string(),
+            stored_text::needs_rule(&unmet.required.rule),
+        ),
+        None => (
+            format!("{} more of its approvals in Confman", approvals.missing_native),
+            stored_text::needs_native_approvals(approvals.missing_native),
+        ),
     };
-    Err(Rejection::NotEnoughApprovals {
+    let rejection = Rejection::NotEnoughApprovals {
         counted,
-        required: approvals.required,
-        needs_admin: !approvals.has_all_sides,
+        required,
+        needs_admin,
         missing,
-    })?
+    };
+    Err(Refusal::new(rejection, stored))?
 }
 
-pub(crate) fn check_rule_count(request: &PublishRequest) -> Result<(), Rejection> {
+pub(crate) fn check_rule_count(request: &PublishRequest) -> Result<(), Refusal> {
     let limit = Requirements::MAX_RULES;
     if request.requirements.rules.len() > limit {
-        let detail =
-            format!("more than {limit} different approver rules apply; split the change, or make it further down");
-        return Err(invalid_field("changes", detail));
+        return Err(Refusal::invalid_field("changes", stored_text::too_many_rules(limit)));
     }
     Ok(())
 }
@@ -109,20 +118,18 @@ pub(crate) fn stale_reason<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     effect: Option<&Effect>,
-) -> ApplyResult<Option<String>, V> {
+) -> ApplyResult<Option<StoredText>, V> {
     let base_reason = stale_base_reason(context, request)?;
     Ok(base_reason.or_else(|| effect.and_then(|effect| stale_reveal_reason(request, effect))))
 }
 
 /// Returns why the request is stale if the inherited values that it would reveal have changed since submission.
-fn stale_reveal_reason(request: &PublishRequest, effect: &Effect) -> Option<String> {
+fn stale_reveal_reason(request: &PublishRequest, effect: &Effect) -> Option<StoredText> {
     if let Some(key) = request.keys_with_outdated_inheritance(effect).next() {
-        return Some(format!(
-            "deleting {key} would now reveal another value than at submission"
-        ));
+        return Some(stored_text::reveals_other_value(key));
     }
     let is_outdated = request.reveals_other_values(effect);
-    is_outdated.then(|| "the values that it would reveal have changed since submission".to_owned())
+    is_outdated.then(stored_text::reveals_other_values)
 }
 
 /// Returns `RevisionMismatch` if `spec` expects a content revision that the namespace is not at.
@@ -145,11 +152,12 @@ pub(crate) fn find_revision_mismatch<V: StateView>(
 fn stale_base_reason<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
-) -> ApplyResult<Option<String>, V> {
+) -> ApplyResult<Option<StoredText>, V> {
     let base = request.base_version;
     match &request.subject {
-        Subject::Key(_) if request.is_standby() => Ok(find_changed_base(context, request)?
-            .map(|key| format!("{key} has another value than the one that its reviewers saw"))),
+        Subject::Key(_) if request.is_standby() => {
+            Ok(find_changed_base(context, request)?.map(|key| stored_text::standby_base_changed(&key)))
+        }
         Subject::Key(spec) => {
             let mut history = History::new(context.view);
             for change in request.changes() {
@@ -157,58 +165,57 @@ fn stale_base_reason<V: StateView>(
                 check_key_is_not_namespace(context, &request.namespace, key)?;
                 let last = context.last_version(&request.namespace, key)?;
                 if last != base && is_outdated(context, &mut history, request, &change, last)? {
-                    let of_key = if request.is_change_set() {
-                        format!(" of {key}")
+                    return Ok(Some(if request.is_change_set() {
+                        stored_text::base_of_key_changed(key, base, last)
                     } else {
-                        String::new()
-                    };
-                    return Ok(Some(format!(
-                        "the request was made against version {base}{of_key}, the last one now is version {last}"
-                    )));
+                        stored_text::base_changed(base, last)
+                    }));
                 }
             }
             if let Some(reason) = overtaken_reason(context, request)? {
                 return Ok(Some(reason));
             }
             let has_changed = find_revision_mismatch(context, &request.namespace, spec)?;
-            Ok(has_changed
-                .map(|_| "the request is about the whole namespace, and other keys have changed since".to_owned()))
+            Ok(has_changed.map(|_| stored_text::other_keys_changed()))
         }
         Subject::Governance(change) => {
             let namespace = context.namespace(&request.namespace)?;
             let revision = namespace.as_ref().map_or(0, |namespace| namespace.revision);
             let is_outdated = revision != base && depends_on_revision(change, context.cluster()?.version);
             let Some(namespace) = namespace.filter(|_| !is_outdated) else {
-                let note = format!("the request was made against revision {base}, the namespace is at {revision}");
-                return Ok(Some(note));
+                return Ok(Some(stored_text::revision_changed(base, revision)));
             };
             if request.deletes_namespace()
                 && find_occupant(context, None, &namespace.path, Some(&request.id))?.is_some()
             {
-                return Ok(Some("the namespace is no longer empty".to_owned()));
+                return Ok(Some(stored_text::namespace_no_longer_empty()));
             }
             let now = content_digest(context, &namespace, change, base)?;
             let has_changed = now != request.digest
                 || weakens_other_rules(request, &namespace)
                 || has_other_effect_on_owner(context.cluster()?, request, change, &namespace);
-            Ok(has_changed.then(|| "what the request changes was changed since".to_owned()))
+            Ok(has_changed.then(stored_text::subject_changed))
         }
     }
 }
 
 /// Closes a request whose base has changed. Publishing it would overwrite an update that no reviewer has seen.
-pub(crate) fn supersede_request<V: StateView>(context: &Context<'_, V>, review: Review<'_>, note: &str) -> StateUpdate {
+pub(crate) fn supersede_request<V: StateView>(
+    context: &Context<'_, V>,
+    review: Review<'_>,
+    note: StoredText,
+) -> StateUpdate {
     let groups = review.authorizing_groups();
     let Review {
         mut request, reviewer, ..
     } = review;
     request.state = RequestState::Superseded;
-    let step = new_step(context, StepKind::Superseded, reviewer.principal(), Some(note));
+    let step = new_step(context, StepKind::Superseded, reviewer.principal(), Some(note.clone()));
     request.steps.push(step);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, reviewer.principal(), &request.namespace);
     let event = event.caller(&reviewer, groups).for_request(&request);
-    journal.record_event(event.comment(Some(note)));
+    journal.record_event(event.comment(note));
     journal.put(Change::PutRequest(Box::new(request.clone())));
     journal.finish(Outcome::Request(Box::new(request)))
 }
@@ -219,16 +226,16 @@ pub(crate) fn supersede_approved<V: StateView>(
     journal: &mut Journal,
     request: &mut PublishRequest,
     lineage: &Lineage,
-    mut note: String,
+    note: StoredText,
 ) -> ApplyResult<(), V> {
-    note.truncate(note.floor_char_boundary(ReviewStatement::MAX_COMMENT_BYTES));
+    let note = note.truncated(ReviewStatement::MAX_COMMENT_BYTES);
     let operator = Principal::operator();
     request.state = RequestState::Superseded;
     request
         .steps
-        .push(new_step(context, StepKind::Superseded, &operator, Some(&note)));
+        .push(new_step(context, StepKind::Superseded, &operator, Some(note.clone())));
     let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, &operator, &request.namespace);
-    journal.record_event(event.for_request(request).comment(Some(&note)));
+    journal.record_event(event.for_request(request).comment(note));
     // No client is waiting for a response, so the webhook is how people learn of the failure.
     journal.enqueue_webhooks(context, lineage, WebhookEvent::Rejected)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));

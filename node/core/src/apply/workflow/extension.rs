@@ -12,6 +12,7 @@ use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::publish_request::PublishRequest;
 use crate::state::{Change, StateView};
+use crate::stored_text::StoredText;
 use crate::unsettled::{History, Layer, Stack, Withheld};
 use crate::value::ConfigValue;
 use crate::webhook::WebhookEvent;
@@ -62,7 +63,7 @@ impl Extension {
         context: &Context<'_, V>,
         lineage: &Lineage,
         end: Timestamp,
-        note: &str,
+        note: StoredText,
     ) -> ApplyResult<StateUpdate, V> {
         let mut activation = Box::new(self.activation);
         if activation.expires_at() >= Some(end) {
@@ -76,7 +77,7 @@ impl Extension {
         write_end(context, &mut journal, namespace, self.versions, end)?;
         // Released clients and verifiers accept a comment in any state.
         let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), namespace);
-        journal.record_event(event.for_request(&activation).comment(Some(note)));
+        journal.record_event(event.for_request(&activation).comment(note));
         journal.enqueue_webhooks(context, lineage, WebhookEvent::Published)?;
         journal.put(Change::PutRequest(activation.clone()));
         Ok(journal.finish(Outcome::Request(activation)))

@@ -7,7 +7,8 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
 use crate::audit::AuditAction;
-use crate::audit::wording::MACHINES_PASSED;
+use crate::stored_text;
+
 use crate::identity::{Identity, is_spiffe_subject};
 use crate::ids::NamespacePath;
 use crate::outcome::Rejection;
@@ -18,7 +19,6 @@ use crate::reviewers::machines::{
 };
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
-use crate::text::truncate;
 
 pub(super) struct MachineReview {
     /// The machine's approval, without its comment.
@@ -121,9 +121,8 @@ pub(super) fn record_passed_rules(
     identity: &Identity,
 ) {
     for passed in passed_rules(request, lineage, identity) {
-        let note = format!("{MACHINES_PASSED}: {}", passed.required.rule);
-        let note = truncate(&note, ReviewStatement::MAX_COMMENT_BYTES);
+        let note = stored_text::passed_without(&passed.required.rule).truncated(ReviewStatement::MAX_COMMENT_BYTES);
         let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), &request.namespace);
-        journal.record_event(event.for_request(request).comment(Some(&note)));
+        journal.record_event(event.for_request(request).comment(note));
     }
 }

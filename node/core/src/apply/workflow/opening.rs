@@ -34,6 +34,7 @@ use crate::publish_request::{
 };
 use crate::reviewers::{is_by_person, required_approval_count};
 use crate::state::{Change, StateView};
+use crate::stored_text::{self, StoredText};
 use crate::unsettled::{Changed, History};
 use crate::value::ConfigValue;
 use crate::verdict::Verdict;
@@ -529,7 +530,7 @@ fn build_request<V: StateView>(
     let mut states: Vec<KeyState> = keys.into_iter().map(with_sensitivity).collect();
     let (state, closing_step) = resolve_initial_state(initial_state, &mut states);
     let (requester, cluster) = (caller.principal(), context.cluster()?);
-    let mut first = submission_step(context, &cluster.identity, caller, spec.reason.as_deref());
+    let mut first = submission_step(context, &cluster.identity, caller, StoredText::comment_of(spec));
     if spec.terms.urgent {
         // The requester counts among those who could lift a freeze.
         first
@@ -545,7 +546,7 @@ fn build_request<V: StateView>(
             .extend(granting_groups(&caller.actor, Action::Publish, lineage));
     }
     let required_approvals = required_approval_count(lineage, is_by_person(&cluster.identity, &first));
-    let closing_step = closing_step.map(|(kind, note)| new_step(context, kind, requester, Some(&note)));
+    let closing_step = closing_step.map(|(kind, note)| new_step(context, kind, requester, Some(note)));
     let mut request = PublishRequest {
         id,
         object,
@@ -586,7 +587,7 @@ fn build_request<V: StateView>(
 fn resolve_initial_state(
     initial_state: &InitialState,
     states: &mut [KeyState],
-) -> (RequestState, Option<(StepKind, String)>) {
+) -> (RequestState, Option<(StepKind, StoredText)>) {
     match initial_state {
         InitialState::Pending => (RequestState::PendingReview, None),
         InitialState::AlreadyPublished => {
@@ -595,7 +596,7 @@ fn resolve_initial_state(
             }
             (
                 RequestState::Published,
-                Some((StepKind::Published, "already published".to_owned())),
+                Some((StepKind::Published, stored_text::already_published())),
             )
         }
         InitialState::AlreadyApplied(earlier) => {
@@ -603,8 +604,8 @@ fn resolve_initial_state(
                 state.published_version = previous.published_version;
             }
             let note = match earlier.published_version {
-                Some(version) => format!("already applied as version {version}"),
-                None => format!("already applied by request {}", earlier.id),
+                Some(version) => stored_text::already_applied_as(version),
+                None => stored_text::already_applied_by(&earlier.id),
             };
             (RequestState::Superseded, Some((StepKind::Superseded, note)))
         }
@@ -628,7 +629,7 @@ fn store_request<V: StateView>(
         event
             .caller(caller, groups)
             .for_request(&request)
-            .comment(request.reason()),
+            .comment(StoredText::comment_of(&request)),
     );
     if !request.state.is_final() {
         journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;

@@ -11,13 +11,14 @@ use crate::namespace::ConfigNamespace;
 use crate::publish_request::PublishRequest;
 use crate::reviewers::{has_human_writers, rests_on_pull_requests};
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
 /// Returns why `request` may no longer rely on its pull requests, or on the people who wrote it in Git. A standby change
 /// is exempt, because it is approved for any number of activations.
 pub(crate) fn overtaken_reason<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
-) -> ApplyResult<Option<String>, V> {
+) -> ApplyResult<Option<StoredText>, V> {
     if request.pull_request_check.is_none() || request.is_standby() || !context.has(Feature::UnsettledChanges) {
         return Ok(None);
     }
@@ -31,14 +32,10 @@ pub(crate) fn overtaken_reason<V: StateView>(
         let key = change.key;
         for later in change.base_version + 1..=context.last_version(&request.namespace, key)? {
             if let Some(number) = used_up {
-                return Ok(Some(format!(
-                    "pull request {number} was used up after its verification"
-                )));
+                return Ok(Some(stored_text::pull_request_used_up(number)));
             }
             if !change.is_unchanged && may_be_undone(context, &request.namespace, key, later)? {
-                return Ok(Some(format!(
-                    "a change of {key} was undone after this request was submitted, which overrules Git"
-                )));
+                return Ok(Some(stored_text::undo_overrules_git(key)));
             }
         }
     }

@@ -28,6 +28,7 @@ use crate::publish_request::{
     GovernanceChange, Operation, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject,
 };
 use crate::state::{Change, StateView};
+use crate::stored_text::StoredText;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
@@ -43,7 +44,7 @@ pub(crate) enum Publisher<'a> {
     /// details.
     LastApprover(&'a Principal),
     /// The caller of a manual publish, with an optional comment.
-    Manual(&'a Caller, Option<&'a str>),
+    Manual(&'a Caller, Option<&'a StoredText>),
 }
 
 impl<'a> Publisher<'a> {
@@ -57,7 +58,7 @@ impl<'a> Publisher<'a> {
     fn published_step<V: StateView>(self, context: &Context<'_, V>) -> RequestStep {
         let comment = match self {
             Self::LastApprover(_) => None,
-            Self::Manual(_, comment) => comment,
+            Self::Manual(_, comment) => comment.cloned(),
         };
         new_step(context, StepKind::Published, self.principal(), comment)
     }
@@ -76,7 +77,7 @@ impl<'a> Publisher<'a> {
             Self::LastApprover(_) => event,
             Self::Manual(caller, comment) => {
                 let groups = granting_groups(&caller.actor, Action::Publish, lineage);
-                event.caller(caller, groups).comment(comment)
+                event.caller(caller, groups).comment(comment.cloned())
             }
         }
     }

@@ -1,8 +1,9 @@
 //! Writes the next version of a key, a value or a tombstone, and prunes versions that are past retention.
 
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::failures::clear_without_rollout;
 use crate::apply::journal::Journal;
+use crate::apply::refusal::Refusal;
 use crate::apply::unsettled::check_not_final_beneath;
 use crate::apply::validation::schema_revision;
 use crate::digest::Digest;
@@ -12,6 +13,7 @@ use crate::namespace::{effective_retention, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::sweep::{base_of_undo, prune_versions};
 use crate::value::ConfigValue;
 
@@ -52,7 +54,7 @@ pub(crate) fn publish_version<V: StateView>(
     let before = context.entry_with_live_version(new.namespace, new.key, new.live_version)?;
     let last = before.as_ref().map_or(0, |entry| entry.last_version);
     if new.value.as_ref().is_some_and(ConfigValue::is_erased) {
-        Err(invalid_field("value", format!("the value of {} was erased", new.key)))?;
+        Err(Refusal::invalid_field("value", stored_text::value_erased(new.key)))?;
     }
     let retention = effective_retention(iter_lineage(lineage));
     let needs_previous = matches!(new.lifetime, Lifetime::ExpiresAfter(_)) || retention.is_some();

@@ -8,6 +8,7 @@ use crate::cluster_version::Feature;
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::state::StateView;
+use crate::stored_text;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
@@ -39,8 +40,8 @@ pub(crate) fn reopen_if_unapproved<V: StateView>(
     }
     // Released clients and verifiers know no action for this, and accept a comment in any state.
     let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), &request.namespace);
-    let note = format!("returned to review: the number of missing approvals is {missing}");
-    journal.record_event(event.for_request(request).comment(Some(&note)));
+    let note = stored_text::returned_to_review(missing);
+    journal.record_event(event.for_request(request).comment(note));
     journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;
     Ok(true)
 }

@@ -26,6 +26,7 @@ use crate::reviewers::{
 };
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
+use crate::stored_text::StoredText;
 
 use super::machine_review::{MachineReview, reviewed_namespace};
 use super::terms::reject_hold;
@@ -35,7 +36,7 @@ pub(crate) struct Review<'a> {
     pub(crate) request: PublishRequest,
     pub(crate) reviewer: Caller,
     digest: Digest,
-    pub(crate) comment: Option<&'a str>,
+    pub(crate) comment: Option<StoredText>,
     /// The request's namespace and its ancestors, nearest first.
     pub(crate) lineage: Vec<Arc<ConfigNamespace>>,
     identity: &'a Identity,
@@ -88,9 +89,10 @@ impl<'a> Review<'a> {
                 verify_review_stamp(context, signed, &request, decision)?;
                 let statement = &signed.statement;
                 let reviewer = context.stamped_caller(&statement.user, &signed.key_id)?;
-                (reviewer, statement.digest, statement.comment.as_deref())
+                (reviewer, statement.digest, StoredText::comment_of(statement))
             }
-            ProposedReview::Authenticated(AuthenticatedReview { actor, digest, comment }) => {
+            ProposedReview::Authenticated(review) => {
+                let AuthenticatedReview { actor, digest, comment } = review;
                 check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
                 let namespace = if admits_machines {
                     reviewed_namespace(context, &request, actor)?
@@ -98,7 +100,7 @@ impl<'a> Review<'a> {
                     request.namespace.clone()
                 };
                 let reviewer = context.authenticated_caller(actor, &namespace)?;
-                (reviewer, *digest, comment.as_deref())
+                (reviewer, *digest, StoredText::comment_of(review))
             }
         };
         let lineage = context.existing_lineage(&request.namespace)?;
@@ -219,7 +221,7 @@ impl<'a> Review<'a> {
         if let Some(machine) = &self.machine {
             return RequestStep {
                 kind,
-                comment: self.comment.map(str::to_owned),
+                comment: self.comment.clone().map(String::from),
                 ..machine.approval.clone()
             };
         }
@@ -236,7 +238,7 @@ impl<'a> Review<'a> {
         RequestStep {
             login: (login != reviewer).then(|| login.clone()),
             groups,
-            ..new_step(context, kind, reviewer, self.comment)
+            ..new_step(context, kind, reviewer, self.comment.clone())
         }
     }
 

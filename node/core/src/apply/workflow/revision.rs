@@ -15,6 +15,7 @@ use crate::outcome::Rejection;
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::stamp::RequesterStatement;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::unsettled::{Changed, History};
 
 /// Bounds a request's size, since each revision adds its contributors to those of the last.
@@ -136,8 +137,8 @@ pub(super) fn replace<V: StateView>(
             .object
             .as_ref()
             .map_or(request.id.as_str(), |it| it.name.as_str());
-        let comment = format!("amended as {name}");
-        withdraw_open_request(context, journal, Some(caller), Some(&comment), &mut earlier);
+        let comment = stored_text::amended_as(name);
+        withdraw_open_request(context, journal, Some(caller), Some(comment), &mut earlier);
     }
 }
 

@@ -1,11 +1,13 @@
 //! Validates the shape and size of a request's spec.
 
 use crate::apply::context::{Lineage, check_length, invalid_field};
+use crate::apply::refusal::Refusal;
 use crate::ids::ConfigKey;
 use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{KeyChangeRef, Operation, RequestSpec};
+use crate::stored_text;
 
 /// Validates the keys, operations and sizes in `spec`. `max_bytes` limits each value.
 pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rejection> {
@@ -69,11 +71,11 @@ fn check_change(change: &KeyChangeRef<'_>, max_bytes: usize) -> Result<(), (&'st
     }
 }
 
-pub(crate) fn check_key_count(lineage: &Lineage, keys: usize) -> Result<(), Rejection> {
+pub(crate) fn check_key_count(lineage: &Lineage, keys: usize) -> Result<(), Refusal> {
     match effective_workflow(iter_lineage(lineage)).max_keys_per_request {
-        Some(limit) if keys > usize::from(limit) => Err(invalid_field(
+        Some(limit) if keys > usize::from(limit) => Err(Refusal::invalid_field(
             "changes",
-            format!("it changes {keys} keys, and workflow.maxKeysPerRequest is {limit}"),
+            stored_text::too_many_keys(keys, limit),
         )),
         Some(_) | None => Ok(()),
     }

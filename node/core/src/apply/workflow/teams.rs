@@ -4,10 +4,12 @@
 //! renewing the reading, and it must be recent.
 
 use crate::apply::context::{Context, Lineage};
+use crate::apply::refusal::Refusal;
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::reviewers::rests_on_teams;
 use crate::state::StateView;
+use crate::stored_text;
 
 /// The age at which a verification renews the reading although nothing has changed.
 pub(crate) const RENEWAL_MS: i64 = 60_000;
@@ -30,13 +32,11 @@ pub(crate) fn check_reading_is_recent<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     lineage: &Lineage,
-) -> Result<(), Rejection> {
+) -> Result<(), Refusal> {
     if age_of_reading(context, request, lineage)?.is_some_and(|age| age > MAX_AGE_MS) {
-        let detail = "the forge has not confirmed lately that its approvers are still in their teams; try again when it \
-                      answers, or approve the request in Confman";
-        return Err(Rejection::NotCoveredByPullRequests {
-            detail: detail.to_owned(),
-        });
+        let stored = stored_text::teams_not_confirmed();
+        let detail = stored.to_string();
+        return Err(Refusal::new(Rejection::NotCoveredByPullRequests { detail }, stored));
     }
     Ok(())
 }

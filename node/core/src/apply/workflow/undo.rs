@@ -13,11 +13,13 @@ use crate::apply::context::{
 use crate::apply::folders::check_restored_keys;
 use crate::apply::inheritance::{effect_of_edit, final_override_reason, path_or_placeholder};
 use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
+use crate::apply::refusal::{Refusal, describe_unsettled};
 use crate::apply::unsettled::search;
 use crate::apply::validation::{
     ValidationTarget, check_protected, check_schemas, check_verdict_is_current, rules_for_key,
 };
-use crate::audit::wording::ENDED_EARLY;
+use crate::stored_text::{self, StoredText};
+
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, Effect};
@@ -35,8 +37,6 @@ use crate::webhook::WebhookEvent;
 
 use super::publish::{NewVersion, check_not_final, publish_version};
 
-const REVERT_HINT: &str = "submit a revert for review instead";
-
 /// The inputs for undoing a request. The caller must already be authorized.
 pub(crate) struct UndoInput<'a> {
     pub(crate) request: PublishRequest,
@@ -44,12 +44,16 @@ pub(crate) struct UndoInput<'a> {
     /// The caller and the groups that authorize them; `None` for the operator, and for an expiry.
     pub(crate) caller: Option<(&'a Caller, BTreeSet<Principal>)>,
     pub(crate) is_expiry: bool,
-    pub(crate) comment: Option<&'a str>,
+    pub(crate) comment: Option<StoredText>,
     pub(crate) verdict: Option<&'a Verdict>,
 }
 
 pub(crate) fn undo_unavailable(detail: impl Into<String>) -> Rejection {
     Rejection::UndoUnavailable { detail: detail.into() }
+}
+
+fn revert_instead(cause: &StoredText) -> Refusal {
+    Refusal::undo_unavailable(stored_text::or_revert(cause))
 }
 
 /// Rejects the undo if the request is unpublished or already undone, its undo window is missing or over, or one of its
@@ -61,27 +65,20 @@ pub(crate) fn check_undo_available<V: StateView>(
     lineage: &Lineage,
 ) -> ApplyResult<Timestamp, V> {
     if let Some(undone) = &request.undone {
-        let by = if undone.by == Principal::operator() {
-            "the operator".to_owned()
+        Err(Refusal::undo_unavailable(if undone.by == Principal::operator() {
+            stored_text::undone_by_operator(undone.at)
         } else {
-            undone.by.to_string()
-        };
-        Err(undo_unavailable(format!("{by} undid it at {}", undone.at)))?;
+            stored_text::undone_by(&undone.by, undone.at)
+        }))?;
     }
     if request.published_at().is_none() {
-        Err(undo_unavailable(format!(
-            "it is {} and has published no value",
-            request.state
-        )))?;
+        Err(Refusal::undo_unavailable(stored_text::published_nothing(request.state)))?;
     }
     let is_recreated = lineage
         .first()
         .is_some_and(|namespace| request.predates_namespace(namespace));
     if is_recreated && context.has(Feature::EffectiveViews) {
-        let namespace = &request.namespace;
-        Err(undo_unavailable(format!(
-            "its undo window ended when {namespace} was deleted; {REVERT_HINT}"
-        )))?;
+        Err(revert_instead(&stored_text::undo_window_ended_with(&request.namespace)))?;
     }
     if let Some(end) = request.expires_at() {
         let is_replaced = request
@@ -89,7 +86,7 @@ pub(crate) fn check_undo_available<V: StateView>(
             .map_err(ApplyError::Storage)?
             .is_empty();
         return if is_replaced && !can_still_be_served(context, request)? {
-            Err(undo_unavailable("all of its keys have been published since"))?
+            Err(Refusal::undo_unavailable(stored_text::keys_published_since()))?
         } else {
             Ok(end)
         };
@@ -97,11 +94,9 @@ pub(crate) fn check_undo_available<V: StateView>(
     // Cap the window by the current workflow: as for approvals, the stricter of the old and the current policy applies.
     let longest = effective_workflow(iter_lineage(lineage)).effective_max_undo_window();
     let end = context.cluster()?.time_resets.undo_deadline(request, longest);
-    let end = end.ok_or_else(|| undo_unavailable(format!("it was approved without an undoWindow; {REVERT_HINT}")))?;
+    let end = end.ok_or_else(|| revert_instead(&stored_text::no_undo_window()))?;
     if context.time >= end {
-        Err(undo_unavailable(format!(
-            "its undo window ended at {end}; {REVERT_HINT}"
-        )))?;
+        Err(revert_instead(&stored_text::undo_window_ended(end)))?;
     }
     let mut history = History::new(context.view);
     for change in request.effective_changes() {
@@ -178,7 +173,7 @@ pub(crate) fn check_unchanged_since<V: StateView>(
     if last == number {
         return Ok(());
     }
-    let mut way_out = "submit the values that you want for review".to_owned();
+    let mut way_out = stored_text::submit_values();
     if context.has(Feature::UnsettledChanges) {
         match history
             .changed_since(namespace, key, number)
@@ -186,16 +181,16 @@ pub(crate) fn check_unchanged_since<V: StateView>(
         {
             Changed::No => return Ok(()),
             Changed::Temporarily(_) if context.has(Feature::HiddenChanges) => return Ok(()),
-            Changed::Temporarily(later) => way_out = later.to_string(),
+            Changed::Temporarily(later) => way_out = describe_unsettled(&later),
             Changed::Permanently(layer) => {
                 if let Some(id) = layer.request_id {
-                    way_out = format!("{way_out}, or undo request {id} first with `kubectl confman undo {id}`");
+                    way_out = stored_text::or_undo_first(&way_out, &id);
                 }
             }
         }
     }
-    Err(undo_unavailable(format!(
-        "{key} has changed since, to version {last}; {way_out}"
+    Err(Refusal::undo_unavailable(stored_text::changed_since(
+        key, last, &way_out,
     )))?
 }
 
@@ -213,7 +208,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
     let Some(effect) = effect_of_edit(context, lineage, &edit, verdict)? else {
         return Ok(None);
     };
-    let reject = |cause: String| Err(undo_unavailable(format!("{cause}; {REVERT_HINT}")));
+    let reject = |cause: StoredText| Err(revert_instead(&cause));
     let has_layers = request
         .published_index()
         .is_some_and(|index| context.cluster().is_ok_and(|cluster| cluster.has_layers_at(index)));
@@ -225,9 +220,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
                 || (request.awaits_expiry() && legacy_is_inherited_value_approved(context, lineage, &effect, key)?)
         };
         if !is_approved {
-            reject(format!(
-                "{key} would inherit another value than the one that the request replaced"
-            ))?;
+            reject(stored_text::would_inherit_other_value(key))?;
         }
     }
     // While the deletion of a final key is unsettled, no descendant can add an override of it.
@@ -252,12 +245,8 @@ pub(crate) fn check_undo_effect<V: StateView>(
         let strictest = effect
             .protected_views(cluster)
             .max_by_key(|view| view.required_approvals());
-        let name = strictest
-            .map(|view| path_or_placeholder(view, caller))
-            .unwrap_or_default();
-        reject(format!(
-            "it would change the values of {name}, which requires more approvals than the request got"
-        ))?;
+        let name = strictest.map_or_else(stored_text::unnamed_namespace, |view| path_or_placeholder(view, caller));
+        reject(stored_text::needs_more_approvals_in(&name))?;
     }
     let new_rule = if cluster.has(Feature::CurrentRules) {
         let is_met =
@@ -273,20 +262,16 @@ pub(crate) fn check_undo_effect<V: StateView>(
     };
     if let Some(new) = new_rule {
         let name = if *new.view.path() == request.namespace {
-            request.namespace.to_string()
+            stored_text::namespace_path(&request.namespace)
         } else {
             path_or_placeholder(new.view, caller)
         };
-        reject(format!(
-            "it would change the values of {name}, which has an approver rule that the request did not need to meet"
-        ))?;
+        reject(stored_text::new_approver_rule_in(&name))?;
     }
     for view in effect.protected_views(cluster) {
         if request.undo_deadline(view.workflow().effective_max_undo_window()) <= Some(context.time) {
             let name = path_or_placeholder(view, caller);
-            reject(format!(
-                "it would change the values of {name}, whose workflow.maxUndoWindow has passed"
-            ))?;
+            reject(stored_text::max_undo_window_passed_in(&name))?;
         }
     }
     Ok(Some(effect))
@@ -323,17 +308,14 @@ fn is_inherited_value_approved<V: StateView>(
         let is_same = replaced.transpose()?.flatten() == current;
         Ok((is_same || !request.inherits_other_value(key, effect), later))
     })?;
-    match later {
-        Some(later) if context.has(Feature::LastingFailures) => Err(undo_unavailable(format!(
-            "{key} would inherit a value that is not settled; run `kubectl confman revert {}` to keep the last good \
-             inherited value instead. In the way: {later}",
-            request.id
-        )))?,
-        Some(later) => Err(undo_unavailable(format!(
-            "{key} would inherit a value that is not settled: {later}"
-        )))?,
-        None => Ok(is_approved),
-    }
+    let Some(later) = later else { return Ok(is_approved) };
+    let advice = context
+        .has(Feature::LastingFailures)
+        .then(|| stored_text::keep_inherited_value(&request.id));
+    let problem = stored_text::would_inherit_unsettled(key).with_clause(advice);
+    Err(Refusal::undo_unavailable(
+        problem.followed_by(Some(&describe_unsettled(&later))),
+    ))?
 }
 
 /// Returns whether the value that the first namespace of `lineage` inherits for `key`, or its deletion, got as many
@@ -397,7 +379,7 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     let event = event
         .for_request(request)
         .limit_set(changes.len())
-        .comment(undo.comment);
+        .comment(undo.comment.clone());
     let mut journal = Journal::new(context);
     // Before cluster version 3, an exact restore may store a secret in plain text, so keep allowing that there.
     let allows_plain = is_exact && effect.is_none();
@@ -428,7 +410,7 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
             by: principal,
             at: context.time,
             position: context.position,
-            comment: undo.comment.map(str::to_owned),
+            comment: undo.comment.map(String::from),
         })),
         ..undo.request
     });
@@ -476,17 +458,16 @@ fn covered_ending_event<V: StateView>(
     undo: &UndoInput<'_>,
     by: &Principal,
 ) -> AuditEventBuilder {
-    let note = match undo.comment {
-        Some(expired) if undo.is_expiry => format!("{expired}; all of its keys have been published since"),
-        Some(text) => format!("{ENDED_EARLY}{}: {text}", name_in_event(context, by)),
-        None => format!("{ENDED_EARLY}{}", name_in_event(context, by)),
+    let note = match &undo.comment {
+        Some(expired) if undo.is_expiry => expired.clone().with_clause(Some(stored_text::keys_published_since())),
+        comment => stored_text::ended_early_by(&name_in_event(context, by)).followed_by(comment.as_ref()),
     };
     let event = AuditEventBuilder::new(
         AuditAction::RequestCommented,
         &Principal::nodes(),
         &undo.request.namespace,
     );
-    event.for_request(&undo.request).comment(Some(&note))
+    event.for_request(&undo.request).comment(note)
 }
 
 /// Republishes the version of one key that the request replaced.

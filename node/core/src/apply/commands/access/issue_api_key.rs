@@ -10,6 +10,7 @@ use crate::ids::NamespacePath;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::IssueApiKey;
 use crate::state::{Change, StateView};
+use crate::stored_text::StoredText;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKey) -> ApplyResult<StateUpdate, V> {
     let namespace = governing_namespace(&command.key);
@@ -31,7 +32,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKe
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::ApiKeyIssued, caller.principal(), &namespace);
-    journal.record_event(event.caller(&caller, groups).comment(Some(&key.name)));
+    journal.record_event(event.caller(&caller, groups).comment(StoredText::text_of(&key)));
     journal.put(Change::PutApiKey(Box::new(key)));
     Ok(journal.finish(outcome))
 }

@@ -7,6 +7,7 @@ use crate::apply::journal::Journal;
 use crate::outcome::Outcome;
 use crate::proposal::RegisterStampKey;
 use crate::state::StateView;
+use crate::stored_text;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RegisterStampKey) -> ApplyResult<StateUpdate, V> {
     let key = &command.key.statement.key;
@@ -18,6 +19,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RegisterSt
         return Ok(StateUpdate::unchanged(outcome));
     }
     let mut journal = Journal::new(context);
-    write_stamp_key(&mut journal, key, &format!("signed by {}", command.key.key_id));
+    write_stamp_key(
+        &mut journal,
+        key,
+        stored_text::stamp_key_signed(&key.key_id, &command.key.key_id),
+    );
     Ok(journal.finish(outcome))
 }

@@ -10,6 +10,7 @@ use crate::ids::Timestamp;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::RetireStampKey;
 use crate::state::StateView;
+use crate::stored_text;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RetireStampKey) -> ApplyResult<StateUpdate, V> {
     let retirement = &command.order;
@@ -37,7 +38,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RetireStam
     };
     let mut journal = Journal::new(context);
     // Audited as a registration: release 0.1 clients cannot read an audit log that has an unknown action.
-    let reason = format!("retired by {}", retirement.key_id);
-    write_stamp_key(&mut journal, &StampKey { not_after, ..key }, &reason);
+    let comment = stored_text::stamp_key_retired(&key.key_id, &retirement.key_id);
+    write_stamp_key(&mut journal, &StampKey { not_after, ..key }, comment);
     Ok(journal.finish(outcome))
 }

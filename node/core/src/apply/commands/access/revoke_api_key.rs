@@ -9,6 +9,7 @@ use crate::audit::AuditAction;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::RevokeApiKey;
 use crate::state::{Change, StateView};
+use crate::stored_text::StoredText;
 
 use super::issue_api_key::governing_namespace;
 
@@ -28,7 +29,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RevokeApiK
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::ApiKeyRevoked, caller.principal(), &namespace);
-    journal.record_event(event.caller(&caller, groups).comment(Some(&key.name)));
+    journal.record_event(event.caller(&caller, groups).comment(StoredText::text_of(&key)));
     journal.put(Change::PutApiKey(Box::new(ApiKeyRecord {
         revoked_at: Some(context.time),
         ..key

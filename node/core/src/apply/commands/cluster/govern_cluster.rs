@@ -23,6 +23,7 @@ use crate::proposal::GovernCluster;
 use crate::publish_request::{ClusterChange, GovernanceChange};
 use crate::stamp::stamp_digest;
 use crate::state::StateView;
+use crate::stored_text;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernCluster) -> ApplyResult<StateUpdate, V> {
     let (cluster, stamp) = (context.cluster()?, stamp_digest(&command.stamp));
@@ -76,7 +77,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         governance: desired.clone(),
         governance_stamp: stamp,
         stamped_at: Some(statement.time),
-        loosens: Loosening::summarize(&loosened),
+        loosens: Loosening::summarize(&loosened).into(),
         loosened: Loosening::assign_authors(loosened, &earlier_loosenings, &caller.principal_and_login()),
     };
     if !change.loosened.is_empty() {
@@ -140,7 +141,7 @@ fn validate_governance<V: StateView>(
     desired: &ClusterGovernance,
     before: &ClusterGovernance,
     root: &ConfigNamespace,
-) -> Result<(), Rejection> {
+) -> ApplyResult<(), V> {
     check_root_admins("rootAdmins", &desired.root_admins, &desired.identity)?;
     check_delegations(&desired.delegations)?;
     check_settings(context, &with_root_admins(root, desired))?;
@@ -152,7 +153,7 @@ fn validate_governance<V: StateView>(
                 "ConfigNamespace {claim} declares / and says who its admins are: {}. Change them there, and write the same here",
                 admins.join(", ")
             );
-            Err(invalid_field("rootAdmins", detail))
+            Err(invalid_field("rootAdmins", detail))?
         }
         Some(_) | None => Ok(()),
     }
@@ -180,12 +181,9 @@ fn reverts_newer_change(
 /// whom, unless a sole root admin only adopts a preset.
 fn find_loosenings(before: &ClusterGovernance, after: &ClusterGovernance) -> Vec<Loosening> {
     let admins = after.root_admins.difference(&before.root_admins);
-    let admins = admins.map(|admin| Loosening::new(format!("{admin} becomes admin of /")));
+    let admins = admins.map(|admin| Loosening::new(stored_text::root_admin_added(admin)));
     let identity = (before.identity != after.identity && !identity::is_sole_admin_adoption(before, &after.identity))
-        .then(|| Loosening::with_content("identity says anew who can log in as whom", &after.identity));
-    let delegations = after
-        .delegations
-        .describe_additions(&before.delegations)
-        .map(Loosening::new);
+        .then(|| Loosening::with_content(stored_text::identity_changes(), &after.identity));
+    let delegations = after.delegations.additions(&before.delegations).map(Loosening::new);
     admins.chain(identity).chain(delegations).collect()
 }

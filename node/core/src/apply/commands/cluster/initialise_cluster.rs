@@ -16,10 +16,11 @@ use crate::ids::NamespacePath;
 use crate::log_time::TimeResets;
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, Workflow};
 use crate::outcome::{Outcome, Rejection};
-use crate::ownership::{are_two_people, describe_owner, find_unstable_owner};
+use crate::ownership::{are_two_people, find_unstable_owner};
 use crate::principal::Principal;
 use crate::proposal::InitialiseCluster;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::sweep::Sweeps;
 
 pub(crate) fn apply<V: StateView>(
@@ -48,9 +49,8 @@ pub(crate) fn apply<V: StateView>(
         .identity
         .validate()
         .map_err(|error| invalid_field("identity", error.to_string()))?;
-    // A cluster that starts at version 2 or later must have an identity preset.
     let version = command.starting_cluster_version();
-    if version > 1 && command.identity.preset.is_none() {
+    if Feature::IdentityPresets.is_in(version) && command.identity.preset.is_none() {
         Err(invalid_field("identity", "these settings need a preset"))?;
     }
     check_root_admins("rootAdmins", &command.root_admins, &command.identity)?;
@@ -72,7 +72,7 @@ pub(crate) fn apply<V: StateView>(
     if identity.owner.is_some() {
         (workflow.require_approval, workflow.min_approvers) = (false, 0);
     }
-    let owner_note = identity.owner.as_ref().map(describe_owner);
+    let owner_note = identity.owner.as_ref().map(stored_text::owned_by);
 
     let mut journal = Journal::new(context);
     journal.put(Change::PutCluster(ClusterRecord {
@@ -100,7 +100,7 @@ pub(crate) fn apply<V: StateView>(
     }
     let operator = Principal::operator();
     let event = AuditEventBuilder::new(AuditAction::ClusterInitialised, &operator, &NamespacePath::root());
-    journal.record_event(event.change(change).comment(owner_note.as_deref()));
+    journal.record_event(event.change(change).comment(owner_note));
     Ok(journal.finish(outcome))
 }
 

@@ -26,6 +26,7 @@ use crate::principal::{Actor, Principal};
 use crate::proposal::RecoverAdmins;
 use crate::publish_request::{GovernanceChange, SettingsChange, SettingsScope};
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdmins) -> ApplyResult<StateUpdate, V> {
     let (identity, path) = (&context.cluster()?.identity, NamespacePath::root());
@@ -66,19 +67,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
         return Ok(StateUpdate::unchanged(pending_outcome_of(same)));
     }
     let loosened = find_loosenings(context, root, &settings, &[])?;
-    let succession = successor.map(|successor| format!("; {successor} replaces the owner"));
+    let changes = Loosening::summarize(&loosened).with_clause(successor.map(stored_text::replaces_owner));
     let change = SettingsChange {
         settings,
         claim: None,
         governance_stamp: None,
         stamped_at: None,
-        loosens: format!(
-            "recovery of root admins, which applies in {} unless a root admin rejects it: {}{}. Reason: {}",
-            RecoverAdmins::DELAY,
-            Loosening::summarize(&loosened),
-            succession.unwrap_or_default(),
-            command.reason
-        ),
+        loosens: stored_text::admin_recovery(RecoverAdmins::DELAY, &changes, &StoredText::text_of(command)).into(),
         loosened: Loosening::assign_authors(loosened, &[], &BTreeSet::new()),
         scope,
     };

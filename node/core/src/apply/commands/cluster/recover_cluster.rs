@@ -10,7 +10,7 @@ use crate::apply::governance::stamp_key::{self, is_registered};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::withdraw_open_request;
 use crate::audit::AuditAction;
-use crate::cluster::{ClusterRecord, Recovery, StampKey};
+use crate::cluster::{ClusterRecord, Recovery, RecoveryCause, StampKey};
 use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
 use crate::outcome::Outcome;
@@ -19,10 +19,8 @@ use crate::principal::Principal;
 use crate::proposal::RecoverCluster;
 use crate::publish_request::RequestState;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::webhook::WebhookEvent;
-
-/// Audit comment on the withdrawals and stamp keys of a recovery.
-const CLUSTER_RECOVERED: &str = "cluster-recovered";
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverCluster) -> ApplyResult<StateUpdate, V> {
     let lost_cluster = context.cluster()?;
@@ -47,14 +45,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
     };
     let operator = Principal::operator();
     let mut journal = Journal::new(context);
-    let comment = format!(
-        "made of the {} of cluster {} as of log index {}",
-        recovery.cause.name(),
-        recovery.from,
-        recovery.kept_index
-    );
+    let comment = match recovery.cause {
+        RecoveryCause::Volume => stored_text::recovered_from_volume(&recovery.from, recovery.kept_index),
+        RecoveryCause::Backup => stored_text::recovered_from_backup(&recovery.from, recovery.kept_index),
+    };
     let event = AuditEventBuilder::new(AuditAction::ClusterRecovered, &operator, &NamespacePath::root());
-    journal.record_event(event.comment(Some(&comment)));
+    journal.record_event(event.comment(comment));
     add_stamp_keys(context, &mut journal, &command.stamp_keys)?;
     withdraw_open_requests(context, &mut journal)?;
     let root = revoke_undeclared_roles(context, &mut journal, command)?;
@@ -85,7 +81,7 @@ fn add_stamp_keys<V: StateView>(
 ) -> ApplyResult<(), V> {
     for key in keys {
         if !is_registered(context, key)? {
-            stamp_key::write_stamp_key(journal, key, CLUSTER_RECOVERED);
+            stamp_key::write_stamp_key(journal, key, stored_text::stamp_key_recovered(&key.key_id));
         }
     }
     Ok(())
@@ -99,11 +95,17 @@ fn withdraw_open_requests<V: StateView>(context: &Context<'_, V>, journal: &mut 
             && request.state == RequestState::Approved
             && context.has(Feature::UnsettledChanges)
         {
-            let comment = format!("{CLUSTER_RECOVERED}: submit the standby change {name} again");
-            withdraw_open_request(context, journal, None, Some(&comment), &mut request);
+            let comment = stored_text::standby_lost_in_recovery(name);
+            withdraw_open_request(context, journal, None, Some(comment), &mut request);
             journal.enqueue_webhooks(context, &context.lineage(&request.namespace)?, WebhookEvent::Rejected)?;
         } else {
-            withdraw_open_request(context, journal, None, Some(CLUSTER_RECOVERED), &mut request);
+            withdraw_open_request(
+                context,
+                journal,
+                None,
+                Some(stored_text::cluster_recovered()),
+                &mut request,
+            );
         }
     }
     Ok(())

@@ -16,6 +16,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::ResetTime;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 
 /// How long the second admin has.
 const CONFIRMATION_WINDOW: Period = Period::from_secs(3600);
@@ -55,7 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ResetTime)
         });
         let mut journal = Journal::new(context);
         journal.put(Change::PutCluster(cluster));
-        journal.record_event(event.comment(Some(&format!("asked to reset the time from {from} to {to}"))));
+        journal.record_event(event.comment(stored_text::time_reset_requested(from, to)));
         return Ok(journal.finish(Outcome::TimeReset { is_done: false }));
     };
 
@@ -64,7 +65,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ResetTime)
     cluster.time_resets.done.push(TimeReset { index, from, to });
     let mut journal = Journal::new(context).dated(to);
     redate_rows(context, &mut journal, cluster)?;
-    journal.record_event(event.comment(Some(&format!("reset the time from {from}, as {first} asked"))));
+    journal.record_event(event.comment(stored_text::time_reset(from, &first)));
     Ok(journal.finish(Outcome::TimeReset { is_done: true }))
 }
 

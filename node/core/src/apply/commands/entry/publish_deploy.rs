@@ -21,6 +21,7 @@ use crate::principal::Principal;
 use crate::proposal::PublishDeploy;
 use crate::publish_request::Terms;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 use crate::text::{is_invisible, truncate};
 use crate::webhook::WebhookEvent;
 
@@ -165,7 +166,7 @@ fn write_versions<V: StateView>(
         let version = publish_version(context, journal, lineage, new)?;
         let change = AuditChange::from_versions(live.as_ref(), &version);
         let event = AuditEventBuilder::new(AuditAction::ConfigUnreviewed, &author, namespace);
-        journal.record_event(event.key(key).change(change).comment(Some(&comment)));
+        journal.record_event(event.key(key).change(change).comment(comment.clone()));
         journal.enqueue_webhooks(context, lineage, WebhookEvent::Published)?;
     }
     Ok(())
@@ -173,10 +174,10 @@ fn write_versions<V: StateView>(
 
 /// Returns the author and the audit comment. A history or webhook shows only the author, so that has the `ConfigMap` and
 /// the user too. It is never the user's own principal, since nothing proves the name.
-fn describe(command: &PublishDeploy) -> (Principal, String) {
+fn describe(command: &PublishDeploy) -> (Principal, StoredText) {
     let PublishDeploy { config_map, id, .. } = command;
     let author = format!("system:confman-deploy:{}", truncate(config_map, MAX_AUTHOR_PART_BYTES));
-    let comment = format!("unreviewed deploy {id} of ConfigMap {config_map}");
+    let comment = stored_text::unreviewed_deploy(id, config_map);
     let Some(user) = &command.user else {
         return (Principal::user(&author), comment);
     };
@@ -186,6 +187,6 @@ fn describe(command: &PublishDeploy) -> (Principal, String) {
     let short = truncate(&user, MAX_AUTHOR_PART_BYTES).replace('/', "_");
     (
         Principal::user(&format!("{author}:reported:{short}")),
-        format!("{comment}, reported user {user}"),
+        stored_text::with_reported_user(&comment, &user),
     )
 }

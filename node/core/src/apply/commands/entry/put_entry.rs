@@ -26,6 +26,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::proposal::{Precondition, PutEntry};
 use crate::publish_request::Terms;
 use crate::state::StateView;
+use crate::stored_text::StoredText;
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) -> ApplyResult<StateUpdate, V> {
@@ -87,7 +88,7 @@ fn is_temporary<V: StateView>(context: &Context<'_, V>, command: &PutEntry, numb
 pub(crate) struct UnreviewedWriteKind {
     pub(crate) action: AuditAction,
     pub(crate) event: WebhookEvent,
-    pub(crate) comment: Option<String>,
+    pub(crate) comment: Option<StoredText>,
 }
 
 impl UnreviewedWriteKind {
@@ -157,7 +158,7 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     let change = AuditChange::from_versions(live, &version);
     let groups = granting_groups(&caller.actor, Action::Publish, lineage);
     let event = AuditEventBuilder::new(kind.action, caller.principal(), namespace).caller(caller, groups);
-    journal.record_event(event.key(key).change(change).comment(kind.comment.as_deref()));
+    journal.record_event(event.key(key).change(change).comment(kind.comment.clone()));
     journal.index_for_descendants(effect);
     journal.enqueue_webhooks(context, lineage, kind.event)?;
     Ok(journal.finish(written_outcome(&version)))

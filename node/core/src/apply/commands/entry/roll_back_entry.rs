@@ -18,6 +18,7 @@ use crate::effect::{Edit, instant_rollback};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec, Terms};
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 use crate::webhook::WebhookEvent;
 
 use super::put_entry::{UnreviewedWriteKind, publish_unreviewed};
@@ -79,10 +80,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         is_sensitive: rules.is_masked() || restored.is_sensitive,
         lifetime: Lifetime::Permanent,
     };
-    let note = match &command.comment {
-        Some(comment) => format!("to version {}: {comment}", command.to_version),
-        None => format!("to version {}", command.to_version),
-    };
+    let note = stored_text::rolled_back_to(command.to_version).followed_by(StoredText::comment_of(command).as_ref());
     let kind = UnreviewedWriteKind {
         action: AuditAction::ConfigRolledBack,
         event: WebhookEvent::RolledBack,

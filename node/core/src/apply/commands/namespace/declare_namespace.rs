@@ -19,7 +19,7 @@ use crate::digest::Digest;
 use crate::namespace::{Claim, ConfigNamespace, governance_digest};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
-use crate::proposal::{DeclareNamespace, RetireStampKey};
+use crate::proposal::DeclareNamespace;
 use crate::stamp::stamp_digest;
 use crate::state::StateView;
 
@@ -86,7 +86,7 @@ fn is_awaiting_review<V: StateView>(
     command: &DeclareNamespace,
     current: Option<&ConfigNamespace>,
 ) -> ApplyResult<bool, V> {
-    if context.cluster()?.version < RetireStampKey::MIN_CLUSTER_VERSION {
+    if !context.has(Feature::RetiredStampKeys) {
         return Ok(false);
     }
     let last_request = current.and_then(|current| current.governance_request.as_ref());

@@ -14,6 +14,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::proposal::DeleteNamespace;
 use crate::publish_request::{GovernanceChange, SettingsChange, SettingsScope};
 use crate::state::StateView;
+use crate::stored_text;
 
 use super::put_namespace::check_revision;
 
@@ -59,7 +60,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
             "{loosened}, if {path} is deleted; request that change first, then delete it"
         )))?;
     }
-    let loosened = [vec![Loosening::new(format!("{path} is deleted"))], loosened].concat();
+    let loosened = [vec![Loosening::new(stored_text::namespace_deleted(path))], loosened].concat();
     let change = SettingsChange {
         settings: NamespaceSettings::from_governance(Governance {
             inherit: false,
@@ -68,7 +69,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
         claim: None,
         governance_stamp: None,
         stamped_at: None,
-        loosens: Loosening::summarize(&loosened),
+        loosens: Loosening::summarize(&loosened).into(),
         loosened: Loosening::assign_authors(loosened, &[], &caller.principal_and_login()),
         scope: SettingsScope::Deletion,
     };

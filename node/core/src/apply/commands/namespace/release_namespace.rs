@@ -5,7 +5,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};
 use crate::apply::governance::{deletion, rules};
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::steps::{OBJECT_DELETED, withdraw_open_request};
+use crate::apply::steps::withdraw_open_request;
 use crate::audit::AuditAction;
 use crate::ids::{NamespacePath, RequestId};
 use crate::outcome::{Outcome, Rejection};
@@ -13,6 +13,7 @@ use crate::principal::Principal;
 use crate::proposal::ReleaseNamespace;
 use crate::publish_request::PublishRequest;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNamespace) -> ApplyResult<StateUpdate, V> {
     let version = context.cluster()?.version;
@@ -26,7 +27,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     let is_own = |request: &PublishRequest| request.releasable_claim(version) == Some(&command.claim);
     let mut withdrawn = last_request.transpose()?.filter(is_own);
     if let Some(request) = &mut withdrawn {
-        withdraw_open_request(context, &mut journal, None, Some(OBJECT_DELETED), request);
+        withdraw_open_request(
+            context,
+            &mut journal,
+            None,
+            Some(stored_text::object_deleted()),
+            request,
+        );
     }
     match (&namespace.claim, &withdrawn) {
         (None, None) => return Ok(StateUpdate::unchanged(outcome)),

@@ -14,7 +14,8 @@ use crate::apply::workflow::publication::Publisher;
 use crate::apply::workflow::teams::check_reading_is_recent;
 use crate::apply::workflow::terms::reject_hold;
 use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
-use crate::audit::wording::EXTENDED;
+use crate::stored_text::{self, StoredText};
+
 use crate::cluster_version::Feature;
 use crate::ids::{Period, StandbyName, Timestamp};
 use crate::outcome::{Outcome, Rejection};
@@ -32,8 +33,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
     );
     let caller = context.authenticated_caller(&command.actor, &standby.namespace)?;
     authorize(&caller.actor, Action::Publish, &lineage, &standby.namespace)?;
-    let (comment, verdict) = (command.comment.as_deref(), command.verdict.as_ref());
-    check_length("comment", comment, ReviewStatement::MAX_COMMENT_BYTES)?;
+    let (comment, verdict) = (StoredText::comment_of(command), command.verdict.as_ref());
+    check_length(
+        "comment",
+        command.comment.as_deref(),
+        ReviewStatement::MAX_COMMENT_BYTES,
+    )?;
     // An activation can be ended by its own ID, since its standby change may have been replaced or deleted.
     let is_activation = command.is_end && standby.activates().is_some() && context.has(Feature::UnsettledChanges);
     let name = standby.terms.standby.filter(|_| standby.is_standby() || is_activation);
@@ -59,30 +64,22 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
     let effect = effect_of_request(context, &standby, &lineage, verdict)?;
 
     let approvers = count_approvals(&standby, &lineage, identity).approvers;
-    let approvers: Vec<_> = approvers
-        .iter()
-        .map(|approver| name_in_event(context, approver))
-        .collect();
     let review = if standby.is_unreviewed() {
-        "unreviewed".to_owned()
+        stored_text::unreviewed()
     } else {
-        format!("approved by {}", approvers.join(", "))
+        stored_text::approved_by(approvers.iter().map(|approver| name_in_event(context, approver)))
     };
-    let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
     if let Some(extension) = Extension::find(context.view, &standby, &lineage).map_err(ApplyError::Storage)? {
         // Readers have the values already, so neither a freeze nor a change beneath them matters.
         require_approvals(context, &mut standby, &lineage, effect.as_ref())?;
         check_reading_is_recent(context, &standby, &lineage)?;
         let end = period.end_from(context.time);
-        let note = format!(
-            "{EXTENDED}{}, {name} is active until {end}, {review}{reason}",
-            name_in_event(context, caller.principal())
-        );
-        return extension.apply(context, &lineage, end, &note);
+        let note = stored_text::standby_extended(&name_in_event(context, caller.principal()), name, end, &review);
+        return extension.apply(context, &lineage, end, note.followed_by(comment.as_ref()));
     }
     reject_hold(context.find_hold(|now| standby.current_hold(&lineage, identity, now)))?;
     check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
-    let note = format!("activates {name} for {period}, {review}{reason}");
+    let note = stored_text::standby_activated(name, period, &review).followed_by(comment.as_ref());
     let (mut journal, publisher) = (Journal::new(context), Publisher::Manual(&caller, Some(&note)));
     let activation = publish_activation(context, &mut journal, (&standby, &lineage), publisher, period, verdict)?;
     let state = standby.temporary.get_or_insert_default();

@@ -14,6 +14,7 @@ use crate::identity::Identity;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::AddComment;
 use crate::state::{Change, StateView};
+use crate::stored_text::StoredText;
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddComment) -> ApplyResult<StateUpdate, V> {
@@ -45,7 +46,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddComment
     let mut event = AuditEventBuilder::new(AuditAction::RequestCommented, caller.principal(), &request.namespace)
         .caller(&caller, granting_groups(&caller.actor, Action::ReadPublished, &lineage))
         .for_request(&request)
-        .comment(Some(&text_in_event(context, caller.principal(), &command.text)));
+        .comment(text_in_event(context, caller.principal(), StoredText::text_of(command)));
     if let Some(key) = &command.key {
         event = event.key(key);
     }

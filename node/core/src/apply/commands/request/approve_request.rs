@@ -10,7 +10,8 @@ use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_
 use crate::apply::workflow::decide::{stale_reason, supersede_request};
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
-use crate::audit::wording::machine_approval;
+use crate::stored_text;
+
 use crate::cluster_version::Feature;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
@@ -32,7 +33,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     if let Some(note) = stale_reason(context, &review.request, effect)? {
         // The request stays open if it may be current again once an inherited value has settled.
         check_request_reveals_settled_values(context, &review.request, &review.lineage)?;
-        return Ok(supersede_request(context, review, &note));
+        return Ok(supersede_request(context, review, note));
     }
     if let Some(effect) = effect {
         // The step keeps only the groups that the request's rules name, so it needs the current rules.
@@ -58,17 +59,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let mut journal = Journal::new(context);
     // Audit verifiers count every `request.approved` event as a person's approval, so a machine's needs another action.
     let (action, comment) = if is_by_machine {
-        (AuditAction::RequestCommented, Some(machine_approval(comment)))
+        (
+            AuditAction::RequestCommented,
+            Some(stored_text::approved_as_machine().followed_by(comment.as_ref())),
+        )
     } else {
-        (AuditAction::RequestApproved, comment.map(str::to_owned))
+        (AuditAction::RequestApproved, comment)
     };
     let event = AuditEventBuilder::new(action, reviewer.principal(), &request.namespace);
-    journal.record_event(
-        event
-            .caller(&reviewer, groups)
-            .for_request(&request)
-            .comment(comment.as_deref()),
-    );
+    journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
     let approved = Approved {
         request,

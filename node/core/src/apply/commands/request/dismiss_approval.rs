@@ -8,7 +8,8 @@ use crate::apply::context::{ApplyResult, Context, check_length, granting_groups,
 use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::workflow::reopening::reopen_if_unapproved;
 use crate::audit::AuditAction;
-use crate::audit::wording::DISMISSAL;
+use crate::stored_text::{self, StoredText};
+
 use crate::cluster_version::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::DismissApproval;
@@ -58,11 +59,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DismissApp
     if !is_changed {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
-    let reason = command.comment.as_ref().map(|it| format!(": {it}")).unwrap_or_default();
+    let dismissal = stored_text::approval_dismissed(&name_in_event(context, &person));
     let event = AuditEventBuilder::new(AuditAction::RequestCommented, caller.principal(), &request.namespace)
         .caller(&caller, granting_groups(&caller.actor, action, &lineage))
         .for_request(&request)
-        .comment(Some(&format!("{DISMISSAL}{}{reason}", name_in_event(context, &person))));
+        .comment(dismissal.followed_by(StoredText::comment_of(command).as_ref()));
     let mut journal = Journal::new(context);
     journal.record_event(event);
     if request.state == RequestState::Approved {

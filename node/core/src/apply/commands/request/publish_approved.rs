@@ -34,7 +34,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     if let Some(note) = stale_reason(context, &review.request, effect)? {
         // The request stays open if it may be current again once an inherited value has settled.
         check_request_reveals_settled_values(context, &review.request, &review.lineage)?;
-        return Ok(supersede_request(context, review, &note));
+        return Ok(supersede_request(context, review, note));
     }
     let Review {
         mut request,
@@ -49,7 +49,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let publication = Publication {
         request: &mut request,
         lineage: &lineage,
-        publisher: Publisher::Manual(&reviewer, comment),
+        publisher: Publisher::Manual(&reviewer, comment.as_ref()),
         approvers,
         verdict: command.verdict.as_ref(),
         effect,

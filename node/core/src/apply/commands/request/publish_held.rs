@@ -16,11 +16,12 @@ use crate::apply::workflow::publication::{Publication, Publisher, publish_reques
 use crate::apply::workflow::reopening::reopen_if_unapproved;
 use crate::cluster_version::Feature;
 use crate::namespace::{effective_workflow, iter_lineage};
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::Outcome;
 use crate::proposal::PublishHeld;
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::reviewers::rests_on_teams;
 use crate::state::{Change, StateView};
+use crate::stored_text::{self, StoredText};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> ApplyResult<StateUpdate, V> {
     let request = context.load_request(&command.request_id)?;
@@ -65,12 +66,10 @@ pub(super) fn end_hold<V: StateView>(
     }
     match publish_if_due(context, request.clone(), lineage, command) {
         // Pass `VerdictOutdated` on instead of superseding: the request stays open, and the leader validates it again.
-        published @ (Ok(_) | Err(ApplyError::Storage(_) | ApplyError::Rejected(Rejection::VerdictOutdated))) => {
-            published
+        Err(ApplyError::Rejected(refusal)) if !refusal.is_verdict_outdated() => {
+            supersede_held(context, request, lineage, &refusal.into_stored_text())
         }
-        Err(ApplyError::Rejected(rejection)) => {
-            supersede_held(context, request, lineage, &describe_rejection(&rejection))
-        }
+        published => published,
     }
 }
 
@@ -96,9 +95,9 @@ fn publish_if_due<V: StateView>(
     let is_manual = request.spec().is_some()
         && !request.is_instant_rollback()
         && effective_workflow(iter_lineage(lineage)).waits_for_publisher();
-    let mode_change = is_manual.then_some("workflow.publish has become manual");
-    if let Some(cause) = mode_change.or(command.refusal.as_deref()) {
-        return supersede_held(context, request, lineage, cause);
+    let mode_change = is_manual.then(stored_text::publishing_became_manual);
+    if let Some(cause) = mode_change.or_else(|| StoredText::comment_of(command)) {
+        return supersede_held(context, request, lineage, &cause);
     }
     if let Some(note) = stale_reason(context, &request, effect)? {
         return supersede_held(context, request, lineage, &note);
@@ -119,50 +118,14 @@ fn publish_if_due<V: StateView>(
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// Describes `rejection` for the request's history. The text names keys and rules but never a value, since webhooks
-/// receive it too. Because it is stored, it does not reuse the rejection's own message, which a later release may
-/// reword.
-#[expect(
-    clippy::wildcard_enum_match_arm,
-    reason = "only a few rejections can occur when publishing"
-)]
-fn describe_rejection(rejection: &Rejection) -> String {
-    let join = |descriptions: Vec<String>| descriptions.join(", ");
-    match rejection {
-        Rejection::ValidationFailed { violations } => {
-            let descriptions = violations
-                .iter()
-                .map(|it| format!("{} at {:?}", it.keyword, it.pointer));
-            format!("it violates the schema: {}", join(descriptions.collect()))
-        }
-        Rejection::WarningsDenied { warnings } => {
-            let descriptions = warnings.iter().map(|it| format!("{} for {}", it.code, it.key));
-            format!("workflow.warnings is deny: {}", join(descriptions.collect()))
-        }
-        Rejection::NotEnoughApprovals { needs_admin: true, .. } => "it needs the approval of an admin".to_owned(),
-        Rejection::NotEnoughApprovals { missing, .. } if !missing.is_empty() => format!("it needs {missing}"),
-        Rejection::NotEnoughApprovals { counted, required, .. } => {
-            format!("{counted} approvals count, {required} are needed")
-        }
-        Rejection::FinalKey { key, ancestor } => format!("{key} is final in {ancestor}"),
-        Rejection::NotSealed { key, .. } => format!("{key} has become a secret, and its value is not encrypted"),
-        Rejection::NameTaken { path } => format!("{path} has become a namespace"),
-        Rejection::InvalidField { field, detail } => format!("{field}: {detail}"),
-        Rejection::UndoUnavailable { detail }
-        | Rejection::RolloutRefused { detail }
-        | Rejection::NotCoveredByPullRequests { detail } => detail.clone(),
-        _ => "it is no longer allowed".to_owned(),
-    }
-}
-
 fn supersede_held<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
     lineage: &Lineage,
-    cause: &str,
+    cause: &StoredText,
 ) -> ApplyResult<StateUpdate, V> {
     let mut journal = Journal::new(context);
-    let note = format!("not published when due: {cause}");
+    let note = stored_text::not_published_when_due(cause);
     supersede_approved(context, &mut journal, &mut request, lineage, note)?;
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

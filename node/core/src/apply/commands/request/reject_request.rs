@@ -16,6 +16,7 @@ use crate::proposal::ReviewRequest;
 use crate::publish_request::{Decision, PublishRequest, RequestState, StepKind};
 use crate::reviewers::rests_on_pull_requests;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::value::ConfigValue;
 use crate::webhook::WebhookEvent;
 
@@ -25,7 +26,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_rejecter()?;
-    if review.is_for_machine_rule() && review.comment.is_none_or(|reason| reason.trim().is_empty()) {
+    if review.is_for_machine_rule()
+        && review
+            .comment
+            .as_ref()
+            .is_none_or(|reason| reason.as_str().trim().is_empty())
+    {
         Err(invalid_field(
             "comment",
             "a machine must say why it rejects; give the output of its check",
@@ -100,7 +106,7 @@ fn supersede_copies<V: StateView>(
                 .any(|it| values.get(it.key) == Some(&it.value))
             && rests_on_pull_requests(&other, lineage, &context.cluster()?.identity)
         {
-            let note = format!("request {}, which makes the same change, was rejected", rejected.id);
+            let note = stored_text::copy_rejected(&rejected.id);
             supersede_approved(context, journal, &mut other, lineage, note)?;
         }
     }

@@ -16,6 +16,7 @@ use crate::publish_request::{Fallback, PublishRequest, PullRequestCheck, Request
 use crate::pull_request::{ReviewContext, Writers, describe_way_out};
 use crate::reviewers::{current_evidence, has_human_writers, resolved_contributors};
 use crate::state::{Change, StateView};
+use crate::stored_text;
 
 pub(crate) fn apply<V: StateView>(
     context: &Context<'_, V>,
@@ -67,8 +68,8 @@ pub(crate) fn apply<V: StateView>(
         let mut audited = request.clone();
         audited.contributors.extend(writers.iter().cloned());
         let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), &request.namespace);
-        let note = "people wrote this change in Git, so it needs no extra approval";
-        journal.record_event(event.for_request(&audited).comment(Some(note)));
+        let note = stored_text::written_by_people();
+        journal.record_event(event.for_request(&audited).comment(note));
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))

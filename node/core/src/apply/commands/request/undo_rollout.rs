@@ -11,6 +11,7 @@ use crate::outcome::Rejection;
 use crate::proposal::{FailedRollout, UndoRollout};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::stored_text::StoredText;
 use crate::unsettled::History;
 use crate::verdict::Verdict;
 
@@ -49,7 +50,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
         request,
         lineage: &lineage,
         caller: None,
-        comment: Some(cause),
+        comment: Some(StoredText::text_of(&command.rollout)),
         is_expiry: false,
         verdict: command.verdict.as_ref(),
     };

@@ -22,6 +22,7 @@ use crate::publish_request::{Evidence, PublishRequest, PullRequestCheck, Request
 use crate::pull_request::{Baseline, MAX_PULL_REQUESTS, ReviewContext};
 use crate::reviewers::rests_on_pull_requests;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::webhook::WebhookEvent;
 
 /// How far the forge's clock may be ahead. A later merge time would outrank rejections and undos until it has passed.
@@ -103,8 +104,8 @@ fn recheck_approved<V: StateView>(
         Err(Rejection::RequestNotPending { state: request.state })?;
     }
     let mut journal = Journal::new(context);
-    if let Err(reason) = load_baseline(context, &request, lineage)?.check_manifest(&command.manifest) {
-        let note = format!("its pull requests no longer approve it: {reason}");
+    if let Some(difference) = load_baseline(context, &request, lineage)?.find_difference(&command.manifest) {
+        let note = stored_text::no_longer_approved(&difference);
         supersede_approved(context, &mut journal, &mut request, lineage, note)?;
     } else if let Some(age) = age_of_reading(context, &request, lineage)? {
         return recheck_teams(context, request, lineage, command, age);

@@ -4,13 +4,14 @@ use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, check_digest_matches, check_length, invalid_field, invalid_stamp};
 use crate::apply::journal::{Journal, text_in_event};
-use crate::apply::steps::{OBJECT_DELETED, withdraw_open_request};
+use crate::apply::steps::withdraw_open_request;
 use crate::apply::workflow::review::verify_review_stamp;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::{AuthenticatedReview, WithdrawCause, WithdrawRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRequest) -> ApplyResult<StateUpdate, V> {
     let mut request = context.load_request(&command.request_id)?;
@@ -21,7 +22,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
             "cause",
             "this request was not submitted through a Kubernetes object",
         ))?,
-        WithdrawCause::ObjectDeleted => (None, Some(OBJECT_DELETED)),
+        WithdrawCause::ObjectDeleted => (None, Some(stored_text::object_deleted())),
         WithdrawCause::ByRequester(signed) => {
             verify_review_stamp(context, signed, &request, Decision::Withdraw)?;
             let caller = context.stamped_caller(&signed.statement.user, &signed.key_id)?;
@@ -29,9 +30,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
                 Err(invalid_stamp(not_requester_message(&caller, &request)))?;
             }
             check_digest_matches(request.digest, signed.statement.digest)?;
-            (Some(caller), signed.statement.comment.as_deref())
+            (Some(caller), StoredText::comment_of(&signed.statement))
         }
-        WithdrawCause::ByActor(AuthenticatedReview { actor, digest, comment }) => {
+        WithdrawCause::ByActor(review) => {
+            let AuthenticatedReview { actor, digest, comment } = review;
             check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
             let caller = context.authenticated_caller(actor, &request.namespace)?;
             if !is_requester(context, &caller, &request)? {
@@ -41,7 +43,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
                 })?;
             }
             check_digest_matches(request.digest, *digest)?;
-            (Some(caller), comment.as_deref())
+            (Some(caller), StoredText::comment_of(review))
         }
     };
     match request.state {
@@ -59,9 +61,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     let mut journal = Journal::new(context);
     let comment = comment.map(|text| match &caller {
         Some(author) => text_in_event(context, author.principal(), text),
-        None => text.to_owned(),
+        None => text,
     });
-    withdraw_open_request(context, &mut journal, caller.as_ref(), comment.as_deref(), &mut request);
+    withdraw_open_request(context, &mut journal, caller.as_ref(), comment, &mut request);
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 

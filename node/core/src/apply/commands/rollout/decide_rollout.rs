@@ -21,6 +21,7 @@ use crate::rollout::{Choice, HeldChange, Promotion, Rollout};
 use crate::safeguards::RolloutScope;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 use crate::unsettled::Unsettled;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRollout) -> ApplyResult<StateUpdate, V> {
@@ -30,11 +31,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
     check_length("comment", comment, ReviewStatement::MAX_COMMENT_BYTES)?;
     let mut moving = MovingRollout::load(context, path)?.with_validated(command.batch.as_ref());
     command.revision.map_or(Ok(()), |it| moving.check_revision(it))?;
-    let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
+    let reason = StoredText::comment_of(command);
     let is_legacy = !context.has(Feature::UnsettledChanges);
     let description = match command.decision {
-        RolloutDecision::Abort if is_legacy => legacy::abort(context, &mut moving, &caller, &reason)?,
-        RolloutDecision::Abort => abort(&mut moving, command, &caller, &reason)?,
+        RolloutDecision::Abort if is_legacy => legacy::abort(context, &mut moving, &caller, reason.as_ref())?,
+        RolloutDecision::Abort => abort(&mut moving, command, &caller, reason.as_ref())?,
         RolloutDecision::Promote { is_full, is_retry } => {
             let is_person = context
                 .cluster()?
@@ -44,11 +45,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
                 principal: caller.login.clone(),
                 detail: reason.to_string(),
             })?;
-            if is_legacy {
-                legacy::promote(context, &mut moving, command, &caller, (is_full, is_retry))? + &reason
+            let promotion = if is_legacy {
+                legacy::promote(context, &mut moving, command, &caller, (is_full, is_retry))?
             } else {
-                promote(&mut moving, command, &caller, (is_full, is_retry))? + &reason
-            }
+                promote(&mut moving, command, &caller, (is_full, is_retry))?
+            };
+            promotion.followed_by(reason.as_ref())
         }
     };
     let groups = granting_groups(&caller.actor, Action::Publish, &moving.lineage);
@@ -85,8 +87,8 @@ fn abort<V: StateView>(
     moving: &mut MovingRollout<'_, '_, V>,
     command: &DecideRollout,
     caller: &Caller,
-    reason: &str,
-) -> ApplyResult<String, V> {
+    reason: Option<&StoredText>,
+) -> ApplyResult<StoredText, V> {
     let named = find_named(moving, command)?;
     let changes = moving.rollout.changes_to_abort(command.request_id.as_ref());
     if changes.is_empty() {
@@ -112,10 +114,11 @@ fn abort<V: StateView>(
         moving.check_bake_is_not_over()?;
     }
 
-    let by = format!("by {}", name_in_event(moving.context, caller.principal()));
+    let by = name_in_event(moving.context, caller.principal());
     moving.note_decided(&changes);
-    moving.end_all(&changes, RolloutResult::Aborted, &by);
-    moving.fail_some(&changes, &format!("aborted {by}{reason}"), command.batch.as_ref())
+    moving.end_all(&changes, RolloutResult::Aborted, &stored_text::decided_by(&by));
+    let cause = stored_text::aborted_by(&by).followed_by(reason);
+    moving.fail_some(&changes, &cause, command.batch.as_ref())
 }
 
 /// What a promotion moves.
@@ -214,7 +217,7 @@ fn promote<V: StateView>(
     command: &DecideRollout,
     caller: &Caller,
     (is_full, is_retry): (bool, bool),
-) -> ApplyResult<String, V> {
+) -> ApplyResult<StoredText, V> {
     let (context, bake) = (moving.context, moving.plan.stages.len());
     let chosen = choose_move(moving, command, is_retry)?;
     let next = |position: usize| if is_full { bake.max(position + 1) } else { position + 1 };
@@ -230,10 +233,10 @@ fn promote<V: StateView>(
         } => (activations.clone(), !has_soaked || next(*position) > position + 1),
         Move::Start(changes) => (changes.clone(), is_full),
     };
-    let mut promoters = name_in_event(context, caller.principal());
+    let mut promoters = vec![name_in_event(context, caller.principal())];
     if skips_soak && !context.cluster()?.identity.is_owner(&caller.login) {
         let Some(first) = first_promoter(moving, &changes, is_full)?.filter(|first| first != caller.principal()) else {
-            let description = format!("asked to skip ahead with {}", moving.describe(&changes));
+            let description = stored_text::skip_requested(&moving.describe(&changes));
             let login = Some(Actor {
                 ip: None,
                 ..command.actor.clone()
@@ -246,7 +249,7 @@ fn promote<V: StateView>(
             });
             return Ok(description);
         };
-        promoters = format!("{} and {promoters}", name_in_event(context, &first));
+        promoters.insert(0, name_in_event(context, &first));
     }
     moving.note_decided(&changes);
     let moved = match chosen {
@@ -260,7 +263,7 @@ fn promote<V: StateView>(
         Move::Start(_) if is_full && is_retry && moving.rollout.attempt.is_none() => moving.accept(&changes),
         Move::Start(_) => moving.start(&changes, if is_full { bake } else { 0 }),
     };
-    Ok(format!("{moved}; promoted by {promoters}"))
+    Ok(stored_text::promoted_by(&moved, &promoters))
 }
 
 /// Returns the person who has asked for the same promotion. Like an approver, they count only if they are still a person

@@ -9,13 +9,14 @@ use crate::outcome::Rejection;
 use crate::proposal::{DecideRollout, RolloutResult};
 use crate::rollout::{Choice, HeldChange, HeldState, Promotion};
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
 pub(super) fn abort<V: StateView>(
     context: &Context<'_, V>,
     moving: &mut MovingRollout<'_, '_, V>,
     caller: &Caller,
-    reason: &str,
-) -> ApplyResult<String, V> {
+    reason: Option<&StoredText>,
+) -> ApplyResult<StoredText, V> {
     moving.check_bake_is_not_over()?;
     if moving.rollout.attempt.is_none() {
         let queued = moving.rollout.changes.iter().filter(|it| it.state == HeldState::Queued);
@@ -25,9 +26,13 @@ pub(super) fn abort<V: StateView>(
         }
         moving.rollout.begin(&queued, context.position.index);
     }
-    let by = format!("by {}", caller.principal());
-    moving.end_all(&moving.rollout.running(), RolloutResult::Aborted, &by);
-    moving.legacy_fail(&format!("aborted {by}{reason}"))
+    let by = caller.principal().to_string();
+    moving.end_all(
+        &moving.rollout.running(),
+        RolloutResult::Aborted,
+        &stored_text::decided_by(&by),
+    );
+    moving.legacy_fail(&stored_text::aborted_by(&by).followed_by(reason))
 }
 
 pub(super) fn promote<V: StateView>(
@@ -36,7 +41,7 @@ pub(super) fn promote<V: StateView>(
     command: &DecideRollout,
     caller: &Caller,
     (is_full, is_retry): (bool, bool),
-) -> Result<String, Rejection> {
+) -> Result<StoredText, Rejection> {
     let (position, bake) = (moving.position(), moving.plan.stages.len());
     let (changes, skips_soak) = match position {
         Some(_) if is_retry => return Err(refuse("another change is being rolled out; promote or abort it first")),
@@ -55,7 +60,7 @@ pub(super) fn promote<V: StateView>(
             is_full,
         ),
     };
-    let mut promoters = caller.principal().to_string();
+    let mut promoters = vec![caller.principal().to_string()];
     if skips_soak {
         let identity = &context.cluster()?.identity;
         let is_second = |first: &&Promotion| {
@@ -64,7 +69,7 @@ pub(super) fn promote<V: StateView>(
                 && identity.resolve_person(&first.by) != *caller.principal()
         };
         let Some(first) = moving.rollout.promotion.as_ref().filter(is_second) else {
-            let description = format!("asked to skip ahead with {}", moving.describe(&changes));
+            let description = stored_text::skip_requested(&moving.describe(&changes));
             let by = caller.principal().clone();
             moving.rollout.promotion = Some(Promotion {
                 by,
@@ -74,7 +79,7 @@ pub(super) fn promote<V: StateView>(
             });
             return Ok(description);
         };
-        promoters = format!("{} and {promoters}", first.by);
+        promoters.insert(0, first.by.to_string());
     }
     let moved = match position {
         Some(at) if is_full && at < bake => moving.enter_stage(bake),
@@ -83,12 +88,12 @@ pub(super) fn promote<V: StateView>(
         None if is_full && is_retry => moving.accept(&changes),
         None => moving.start(&changes, if is_full { bake } else { 0 }),
     };
-    Ok(format!("{moved}; promoted by {promoters}"))
+    Ok(stored_text::promoted_by(&moved, &promoters))
 }
 
 impl<V: StateView> MovingRollout<'_, '_, V> {
     /// Withholds the running changes from every reader, including those of descendants that are rolling them out.
-    pub(super) fn legacy_fail(&mut self, cause: &str) -> ApplyResult<String, V> {
+    pub(super) fn legacy_fail(&mut self, cause: &StoredText) -> ApplyResult<StoredText, V> {
         let index = self.context.position.index;
         let descendants = inheriting_descendants(self.context.view, &self.namespace.path);
         for descendant in descendants.map_err(ApplyError::Storage)? {
@@ -128,8 +133,8 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
                 self.stopped.push(put_rollout(&descendant, rollout));
             }
         }
-        let description = format!("holding back {}: {cause}", self.describe(&self.rollout.running()));
-        self.rollout.stop(&HeldState::Failed(cause.to_owned()), index);
+        let description = stored_text::holding_back(&self.describe(&self.rollout.running()), cause);
+        self.rollout.stop(&HeldState::Failed(cause.to_string()), index);
         Ok(description)
     }
 }

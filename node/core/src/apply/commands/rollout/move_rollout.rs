@@ -20,6 +20,7 @@ use crate::rollout::{Batch, Choice, HeldState, Rollout, SelectedPod};
 use crate::safeguards::{PodCount, ReaderStageRules};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
 const MAX_SELECTED_PODS: usize = 2_000;
 const MAX_NAMED_PODS: usize = 10;
@@ -37,6 +38,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
     moving.check_revision(command.revision)?;
     let index = context.position.index;
     let position = moving.position().ok_or_else(|| refuse("no change is being rolled out"));
+    let cause = StoredText::text_of(&command.step);
     let description = match &command.step {
         RolloutStep::Start if position.is_ok() && command.batch.is_none() => {
             Err(refuse("an earlier change is still being rolled out"))?
@@ -63,10 +65,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             }
             moving.enter_stage(position + 1)
         }
-        RolloutStep::Fail { cause } => {
-            check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
+        RolloutStep::Fail { .. } => {
+            check_length("cause", Some(cause.as_str()), ReviewStatement::MAX_COMMENT_BYTES)?;
             position?;
-            fail(&mut moving, cause)?
+            fail(&mut moving, &cause)?
         }
         RolloutStep::Finish { results } => {
             if position? < moving.plan.stages.len() {
@@ -74,13 +76,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             }
             end_bake(&mut moving, results)?
         }
-        RolloutStep::Blame { changes, cause } => blame(&mut moving, changes, cause, command.batch.as_ref())?,
-        RolloutStep::Requeue { cause } => {
-            check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
+        RolloutStep::Blame { changes, .. } => blame(&mut moving, changes, &cause, command.batch.as_ref())?,
+        RolloutStep::Requeue { .. } => {
+            check_length("cause", Some(cause.as_str()), ReviewStatement::MAX_COMMENT_BYTES)?;
             position?;
             let changes = moving.describe(&moving.rollout.served());
             moving.rollout.step_back(index);
-            format!("queued {changes} again: {cause}")
+            stored_text::queued_again(&changes, &cause)
         }
         RolloutStep::Retry => retry(&mut moving)?,
         RolloutStep::AwaitPods { is_waiting } => {
@@ -123,12 +125,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
 fn end_bake<V: StateView>(
     moving: &mut MovingRollout<'_, '_, V>,
     results: &[(u64, RolloutResult)],
-) -> ApplyResult<String, V> {
+) -> ApplyResult<StoredText, V> {
     let running = moving.rollout.changes.iter().filter(|change| change.is_running());
     let trials = DeployRecord::trials(moving.context.view, running).map_err(ApplyError::Storage)?;
     let trials: BTreeSet<_> = trials.into_iter().map(|trial| trial.index).collect();
     if !trials.is_empty() {
-        let cause = "it has only tested a deploy together with a temporary value";
+        let cause = &stored_text::only_a_trial();
         moving.end_all(&trials, RolloutResult::Failed, cause);
         let description = moving.fail(&trials, cause)?;
         moving.rollout.step_back(moving.context.position.index);
@@ -142,7 +144,7 @@ fn end_bake<V: StateView>(
 }
 
 /// Fails the running changes. Activations are blamed only if nothing else is running, and otherwise go on.
-fn fail<V: StateView>(moving: &mut MovingRollout<'_, '_, V>, cause: &str) -> ApplyResult<String, V> {
+fn fail<V: StateView>(moving: &mut MovingRollout<'_, '_, V>, cause: &StoredText) -> ApplyResult<StoredText, V> {
     let others = moving
         .rollout
         .indexes(|change| change.is_running() && !change.is_activation());
@@ -162,10 +164,10 @@ fn fail<V: StateView>(moving: &mut MovingRollout<'_, '_, V>, cause: &str) -> App
 fn blame<V: StateView>(
     moving: &mut MovingRollout<'_, '_, V>,
     changes: &BTreeSet<u64>,
-    cause: &str,
+    cause: &StoredText,
     validated: Option<&Batch>,
-) -> ApplyResult<String, V> {
-    check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
+) -> ApplyResult<StoredText, V> {
+    check_length("cause", Some(cause.as_str()), ReviewStatement::MAX_COMMENT_BYTES)?;
     let blamed = moving
         .rollout
         .indexes(|change| changes.contains(&change.index) && !change.has_failed());
@@ -176,7 +178,7 @@ fn blame<V: StateView>(
     moving.fail_some(&blamed, cause, validated)
 }
 
-fn retry<V: StateView>(moving: &mut MovingRollout<'_, '_, V>) -> ApplyResult<String, V> {
+fn retry<V: StateView>(moving: &mut MovingRollout<'_, '_, V>) -> ApplyResult<StoredText, V> {
     let failed = moving
         .rollout
         .indexes(|change| change.has_failed() && !change.is_activation());
@@ -191,7 +193,7 @@ fn retry<V: StateView>(moving: &mut MovingRollout<'_, '_, V>) -> ApplyResult<Str
     {
         change.state = HeldState::Queued;
     }
-    Ok("the failed changes are queued again".to_owned())
+    Ok(stored_text::failed_changes_queued())
 }
 
 /// The most pods that `stage` can select.
@@ -204,7 +206,7 @@ fn max_pods(stage: &ReaderStageRules) -> usize {
     }
 }
 
-fn select(rollout: &mut Rollout, pods: &[SelectedPod], limit: usize, index: u64) -> Result<String, Rejection> {
+fn select(rollout: &mut Rollout, pods: &[SelectedPod], limit: usize, index: u64) -> Result<StoredText, Rejection> {
     if pods.len() > limit {
         let detail = format!("{} given, the stages so far allow {limit}", pods.len());
         return Err(invalid_field("pods", detail));
@@ -228,6 +230,6 @@ fn select(rollout: &mut Rollout, pods: &[SelectedPod], limit: usize, index: u64)
         (attempt.pods, attempt.selected_at) = (pods.to_vec(), index);
         (attempt.ends_at, attempt.has_soaked) = (None, false);
     }
-    let names: Vec<_> = pods.iter().take(MAX_NAMED_PODS).map(|pod| pod.name.as_str()).collect();
-    Ok(format!("selected pods ({}): {}", pods.len(), names.join(", ")))
+    let names = pods.iter().take(MAX_NAMED_PODS).map(|pod| pod.name.as_str());
+    Ok(stored_text::pods_selected(pods.len(), names))
 }

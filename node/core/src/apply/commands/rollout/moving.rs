@@ -21,13 +21,12 @@ use crate::proposal::{RolloutOutcome, RolloutResult};
 use crate::rollout::{Batch, Choice, HeldChange, HeldState, Rollout, untested_row, waits_for_ancestor};
 use crate::safeguards::{ReaderStageRules, RolloutPlan};
 use crate::state::{Change, StateView};
+use crate::stored_text::{self, StoredText};
 use crate::unsettled::{History, Unsettled};
 use crate::webhook::WebhookEvent;
 
 /// The most changes that an audit event names.
 const MAX_NAMED_CHANGES: usize = 10;
-
-const REPLACED: &str = "a later change has replaced its keys";
 
 /// What to do about a change that can no longer be aborted.
 pub(super) const WAY_OUT: &str = "undo the request, or submit a revert for review";
@@ -187,12 +186,12 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         }
     }
 
-    pub(super) fn describe(&self, indexes: &BTreeSet<u64>) -> String {
+    pub(super) fn describe(&self, indexes: &BTreeSet<u64>) -> StoredText {
         let changes = self.rollout.entries().filter(|it| indexes.contains(&it.index));
         let names = changes.take(MAX_NAMED_CHANGES).map(HeldChange::name);
         let more = indexes.len().checked_sub(MAX_NAMED_CHANGES + 1);
-        let more = more.map(|more| format!("{} more", more + 1));
-        names.chain(more).collect::<Vec<_>>().join(", ")
+        let more = more.map(|more| stored_text::count_of_others(more + 1));
+        StoredText::list(names.chain(more))
     }
 
     /// Notes for the response that a reviewer's decision moves the changes at `indexes`.
@@ -202,7 +201,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     /// Starts `batch` at the stage at `position`.
-    pub(super) fn start(&mut self, batch: &BTreeSet<u64>, position: usize) -> String {
+    pub(super) fn start(&mut self, batch: &BTreeSet<u64>, position: usize) -> StoredText {
         if self.rollout.has_only_undos(batch) {
             return self.accept(batch);
         }
@@ -211,24 +210,21 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     /// Moves to the stage at `position`, which the bake follows. After the bake, the changes become good.
-    pub(super) fn enter_stage(&mut self, position: usize) -> String {
+    pub(super) fn enter_stage(&mut self, position: usize) -> StoredText {
         let running = self.rollout.running();
         if position > self.plan.stages.len() {
             return self.accept(&running);
         }
         let Context { position: at, time, .. } = self.context;
         self.rollout.enter_stage(&self.plan, position, at.index, *time);
+        let changes = self.describe(&running);
         match self.plan.stages.get(position) {
-            Some(stage) => format!(
-                "stage {} gets {}",
-                name_in_event(self.context, &stage.name),
-                self.describe(&running)
-            ),
-            None => format!("every reader gets {}; the bake begins", self.describe(&running)),
+            Some(stage) => stored_text::stage_gets(&name_in_event(self.context, &stage.name), &changes),
+            None => stored_text::bake_begins(&changes),
         }
     }
 
-    pub(super) fn accept(&mut self, batch: &BTreeSet<u64>) -> String {
+    pub(super) fn accept(&mut self, batch: &BTreeSet<u64>) -> StoredText {
         let batch = &if self.can_requeue_hidden {
             self.rollout
                 .requeue_hidden(&self.namespace.path, batch, self.context.position.index)
@@ -236,7 +232,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             batch.clone()
         };
         self.delivered = self.entries_at(batch);
-        let description = format!("delivered {}", self.describe(batch));
+        let description = stored_text::delivered(&self.describe(batch));
         let before = self.rollout.changes.clone();
         if self.context.has(Feature::UnsettledChanges) {
             self.rollout.accept(batch, self.context.position.index);
@@ -247,9 +243,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let unfinished: BTreeSet<_> = self.rollout.unfinished().map(|change| change.index).collect();
         for change in &before {
             if batch.contains(&change.index) {
-                self.end(change, RolloutResult::Succeeded, "every reader has it");
+                self.end(change, RolloutResult::Succeeded, &stored_text::every_reader_has_it());
             } else if !unfinished.contains(&change.index) {
-                self.end(change, RolloutResult::Replaced, REPLACED);
+                self.end(change, RolloutResult::Replaced, &stored_text::keys_replaced());
             }
         }
         description
@@ -267,12 +263,12 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             self.rollout.forget_replaced_temporaries(&mut history, change)?;
         }
         let ended = &before - &unfinished(&self.rollout);
-        self.end_all(&ended, RolloutResult::Replaced, REPLACED);
+        self.end_all(&ended, RolloutResult::Replaced, &stored_text::keys_replaced());
         Ok(())
     }
 
     /// Notes the outcome of the changes at `indexes` for the audit log and the webhooks.
-    pub(super) fn end_all(&mut self, indexes: &BTreeSet<u64>, result: RolloutResult, detail: &str) {
+    pub(super) fn end_all(&mut self, indexes: &BTreeSet<u64>, result: RolloutResult, detail: &StoredText) {
         for change in &self.entries_at(indexes) {
             self.end(change, result, detail);
         }
@@ -286,24 +282,24 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             .collect()
     }
 
-    fn end(&mut self, change: &HeldChange, result: RolloutResult, detail: &str) {
+    fn end(&mut self, change: &HeldChange, result: RolloutResult, detail: &StoredText) {
         self.ended.push(RolloutOutcome {
             index: change.index,
             request_id: change.request_id.clone(),
-            target: self.plan.target(self.rollout.scope),
+            target: self.plan.target(self.rollout.scope).into(),
             result,
-            detail: detail.to_owned(),
+            detail: detail.to_string(),
             ended_at: self.context.time,
         });
     }
 
     /// Withholds `changes` from every reader, including those of descendants that are rolling them out or have them.
     /// An activation stays with the readers that it has reached.
-    pub(super) fn fail(&mut self, changes: &BTreeSet<u64>, cause: &str) -> ApplyResult<String, V> {
+    pub(super) fn fail(&mut self, changes: &BTreeSet<u64>, cause: &StoredText) -> ApplyResult<StoredText, V> {
         let index = self.context.position.index;
         self.failed = self.entries_at(changes);
         let repeats = self.rollout.urgent_repeats(changes);
-        let repeat_cause = format!("it carries values of {}, which failed", self.describe(changes));
+        let repeat_cause = stored_text::carries_failed_values(&self.describe(changes));
         self.end_all(&repeats, RolloutResult::Failed, &repeat_cause);
         if !self.decided.is_empty() {
             self.note_decided(&(changes | &repeats));
@@ -339,11 +335,12 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
                 self.stopped.push(put_rollout(&descendant, rollout));
             }
         }
-        let description = format!("holding back {}: {cause}", self.describe(changes));
+        let description = stored_text::holding_back(&self.describe(changes), cause);
         self.rollout
-            .withdraw(changes, &HeldState::Failed(cause.to_owned()), index);
+            .withdraw(changes, &HeldState::Failed(cause.to_string()), index);
         if !repeats.is_empty() {
-            self.rollout.withdraw(&repeats, &HeldState::Failed(repeat_cause), index);
+            self.rollout
+                .withdraw(&repeats, &HeldState::Failed(repeat_cause.into()), index);
         }
         Ok(description)
     }
@@ -352,9 +349,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     pub(super) fn fail_some(
         &mut self,
         changes: &BTreeSet<u64>,
-        cause: &str,
+        cause: &StoredText,
         validated: Option<&Batch>,
-    ) -> ApplyResult<String, V> {
+    ) -> ApplyResult<StoredText, V> {
         let validated = validated.filter(|batch| batch.revision == self.rollout.revision);
         let served = self.rollout.served();
         let description = self.fail(changes, cause)?;
@@ -369,17 +366,17 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     /// Corrects the outcome of an accepted change with what only the operator knows.
     pub(super) fn qualify_outcome(&mut self, index: u64, result: RolloutResult) {
         let detail = match result {
-            RolloutResult::Untested => "a stage ran no pod",
-            RolloutResult::Replaced => REPLACED,
+            RolloutResult::Untested => stored_text::stage_ran_no_pod(),
+            RolloutResult::Replaced => stored_text::keys_replaced(),
             RolloutResult::Skipped if self.context.has(Feature::AdoptedConfigMaps) => {
-                "no workload gets its keys: they are secrets, or no workload uses them"
+                stored_text::keys_reach_no_workload()
             }
-            RolloutResult::Skipped => "its keys are secrets, which no ConfigMap holds",
+            RolloutResult::Skipped => stored_text::keys_are_secrets(),
             RolloutResult::Succeeded | RolloutResult::Failed | RolloutResult::Aborted => return,
         };
         for outcome in self.ended.iter_mut().filter(|outcome| outcome.index == index) {
             outcome.result = result;
-            detail.clone_into(&mut outcome.detail);
+            outcome.detail = detail.to_string();
         }
     }
 
@@ -388,11 +385,8 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let Some(stage) = self.manual_stage().filter(|_| self.context.has(Feature::RolloutWaits)) else {
             return self.finish(None);
         };
-        let description = format!(
-            "waiting for a reviewer: stage {} has soaked with {}",
-            name_in_event(self.context, &stage.name),
-            self.describe(&self.rollout.running())
-        );
+        let stage = name_in_event(self.context, &stage.name);
+        let description = stored_text::stage_has_soaked(&stage, &self.describe(&self.rollout.running()));
         let event = AuditEventBuilder::new(
             AuditAction::NamespaceUpdated,
             &Principal::operator(),
@@ -403,7 +397,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     /// Stores the rollout. Its audit `event` also wakes the readers that wait for a change.
-    pub(super) fn finish(mut self, event: Option<(AuditEventBuilder, String)>) -> ApplyResult<StateUpdate, V> {
+    pub(super) fn finish(mut self, event: Option<(AuditEventBuilder, StoredText)>) -> ApplyResult<StateUpdate, V> {
         check_delivers_no_trial(self.context, self.delivered.iter())?;
         self.end_hidden_changes().map_err(ApplyError::Storage)?;
         let outcome = Outcome::RolloutMoved {
@@ -415,7 +409,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         }
         let mut journal = Journal::new(self.context);
         if let Some((event, description)) = event {
-            journal.record_event(event.comment(Some(&format!("rollout: {description}"))));
+            journal.record_event(event.comment(stored_text::rollout_moved(&description)));
             if let Some(webhook) = self.webhook {
                 journal.enqueue_webhooks(self.context, &self.lineage, webhook)?;
             }

@@ -15,7 +15,7 @@ use crate::publish_request::{PublishRequest, StepKind};
 use crate::rollout::{direct_write_id, skipped_row};
 use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
-use crate::text::truncate;
+use crate::stored_text::{self, StoredText};
 
 const MAX_TARGET_BYTES: usize = 300;
 
@@ -99,14 +99,7 @@ pub(super) fn to_event(
         Some(request) => AuditEventBuilder::new(AuditAction::RequestCommented, actor, namespace).for_request(request),
         None => AuditEventBuilder::new(AuditAction::NamespaceUpdated, actor, namespace),
     };
-    let RolloutOutcome {
-        index,
-        target,
-        ended_at,
-        detail,
-        ..
-    } = outcome;
-    let result = <&str>::from(outcome.result);
-    let comment = format!("rollout {result}: revision {index}, {target}, at {ended_at}: {detail}");
-    event.comment(Some(&truncate(&comment, ReviewStatement::MAX_COMMENT_BYTES)))
+    let (result, cause) = (<&str>::from(outcome.result), StoredText::text_of(outcome));
+    let comment = stored_text::rollout_ended(result, outcome.index, &outcome.target, outcome.ended_at, &cause);
+    event.comment(comment.truncated(ReviewStatement::MAX_COMMENT_BYTES))
 }

@@ -25,6 +25,7 @@ use crate::proposal::UndoWrite;
 use crate::rollout::was_untested;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::stored_text::StoredText;
 use crate::unsettled::History;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
@@ -75,7 +76,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
             "no rollout delivered this deploy; deploy the earlier content again",
         ))?;
     }
-    take_back(context, &lineage, &written, &command.cause, verdict)
+    take_back(context, &lineage, &written, &StoredText::text_of(command), verdict)
 }
 
 /// Restores what the direct write of `written` replaced, in all of its keys.
@@ -83,7 +84,7 @@ pub(super) fn take_back<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
     written: &Version,
-    cause: &str,
+    cause: &StoredText,
     verdict: Option<&Verdict>,
 ) -> ApplyResult<StateUpdate, V> {
     let (namespace, operator) = (&written.namespace, Caller::operator());
@@ -138,7 +139,7 @@ pub(super) fn take_back<V: StateView>(
             .caller(&operator, BTreeSet::new())
             .key(key)
             .change(restoration.to_audit_change(live.as_ref(), &last));
-        journal.record_event(event.comment(Some(cause)));
+        journal.record_event(event.comment(cause.clone()));
         journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
     }
     journal.index_for_descendants(effect.as_ref());

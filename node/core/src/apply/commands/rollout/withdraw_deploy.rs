@@ -10,11 +10,12 @@ use crate::apply::journal::AuditEventBuilder;
 use crate::apply::workflow::undo::undo_unavailable;
 use crate::audit::AuditAction;
 use crate::deploy::{DeployProgress, DeployRecord};
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::proposal::{RolloutResult, WithdrawDeploy};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::stored_text::StoredText;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawDeploy) -> ApplyResult<StateUpdate, V> {
     check_length("cause", Some(&command.cause), ReviewStatement::MAX_COMMENT_BYTES)?;
@@ -24,7 +25,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawDe
         && deploy.progress(context.view).map_err(ApplyError::Storage)? == DeployProgress::RollingOut
     {
         update.changes = match undo(context, deploy, command) {
-            Err(ApplyError::Rejected(rejection)) if rejection != Rejection::VerdictOutdated => {
+            Err(ApplyError::Rejected(refusal)) if !refusal.is_verdict_outdated() => {
                 fail(context, deploy, command)?.changes
             }
             undone => undone?.changes,
@@ -45,7 +46,13 @@ fn undo<V: StateView>(
         .ok_or_else(|| undo_unavailable("it has no key"))?;
     let written = load_retained_version(context, deploy.namespace, &key, base + 1)?;
     let lineage = context.existing_lineage(deploy.namespace)?;
-    take_back(context, &lineage, &written, &command.cause, command.verdict.as_ref())
+    take_back(
+        context,
+        &lineage,
+        &written,
+        &StoredText::text_of(command),
+        command.verdict.as_ref(),
+    )
 }
 
 fn fail<V: StateView>(
@@ -57,9 +64,9 @@ fn fail<V: StateView>(
         return Ok(StateUpdate::unchanged(Outcome::DeployRecorded));
     };
     let mut moving = MovingRollout::load(context, &owner)?;
-    let changes = BTreeSet::from([entry.index]);
-    moving.end_all(&changes, RolloutResult::Failed, &command.cause);
-    let description = moving.fail_some(&changes, &command.cause, command.batch.as_ref())?;
+    let (changes, cause) = (BTreeSet::from([entry.index]), StoredText::text_of(command));
+    moving.end_all(&changes, RolloutResult::Failed, &cause);
+    let description = moving.fail_some(&changes, &cause, command.batch.as_ref())?;
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::operator(), &owner);
     moving.finish(Some((event, description)))
 }

@@ -9,7 +9,8 @@ use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::proposal::FinishSweep;
 use crate::state::{Change, StateView};
-use crate::sweep::{Erasure, Sweep};
+use crate::stored_text;
+use crate::sweep::Sweep;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &FinishSweep) -> ApplyResult<StateUpdate, V> {
     let (mut cluster, outcome) = (context.cluster()?.clone(), Outcome::Swept { rows: 0 });
@@ -21,18 +22,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &FinishSwee
         (cluster.sweeps.purge_index, cluster.sweeps.purged_at) = (context.position.index, Some(context.time));
     }
     let (mut journal, nodes) = (Journal::new(context), Principal::nodes());
-    let note = |end: &str, rest: &str| match command.skipped {
-        0 => end.to_owned(),
-        count => format!("{end}; copies that {rest}: {count}"),
-    };
+    let skipped = Some(command.skipped).filter(|count| *count > 0);
     match &command.sweep {
         Sweep::Erasure(id) => {
-            let (request, text) = (
-                context.load_request(id)?,
-                note(Erasure::FINISHED, "stay because they are in use"),
-            );
+            let request = context.load_request(id)?;
+            let text = stored_text::erasure_finished().with_clause(skipped.map(stored_text::copies_in_use));
             let event = AuditEventBuilder::new(AuditAction::RequestCommented, &nodes, &request.namespace);
-            journal.record_event(event.for_request(&request).comment(Some(&text)));
+            journal.record_event(event.for_request(&request).comment(text.clone()));
             let earlier = context.view.comments(id).map_err(ApplyError::Storage)?;
             journal.put(Change::PutComment(Box::new(Comment {
                 request_id: id.clone(),
@@ -40,12 +36,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &FinishSwee
                 author: nodes,
                 at: context.time,
                 key: None,
-                text,
+                text: text.into(),
             })));
         }
         Sweep::Reencryption(path) => {
             let event = AuditEventBuilder::new(AuditAction::EntryDescribed, &nodes, path);
-            journal.record_event(event.comment(Some(&note("re-encryption has finished", "no key can decrypt"))));
+            let text = stored_text::reencryption_finished().with_clause(skipped.map(stored_text::copies_without_key));
+            journal.record_event(event.comment(text));
         }
         Sweep::Retention => {}
     }

@@ -18,9 +18,8 @@ use crate::outcome::{Outcome, Rejection};
 use crate::proposal::RequestErasure;
 use crate::publish_request::{GovernanceChange, PublishRequest, RequestSpec};
 use crate::state::StateView;
+use crate::stored_text::{self, marks};
 use crate::sweep::{Row, RowId, covers};
-
-const MAX_SUMMARIZED_TARGETS: usize = 2;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestErasure) -> ApplyResult<StateUpdate, V> {
     let (scope, targets) = (&command.namespace, &command.targets);
@@ -43,12 +42,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
             format!("in {scope} there is nothing to erase in these places; search again"),
         ))?;
     }
+    let descriptions: Vec<_> = targets.iter().map(ErasureTarget::describe).collect();
     let mut resolver = Resolver {
         context,
         scope,
         erasure: Erasure {
             targets: targets.clone(),
-            summary: summarize(&targets),
+            summary: stored_text::summary_of_erasure(&descriptions).into(),
             values: BTreeMap::new(),
             texts: Vec::new(),
         },
@@ -88,13 +88,6 @@ fn without_empty_places<V: StateView>(
         remaining.push(target.clone());
     }
     Ok(remaining)
-}
-
-fn summarize(targets: &[ErasureTarget]) -> String {
-    let named = targets.iter().take(MAX_SUMMARIZED_TARGETS).map(ToString::to_string);
-    let rest = targets.len().checked_sub(MAX_SUMMARIZED_TARGETS).filter(|it| *it > 0);
-    let parts: Vec<String> = named.chain(rest.map(|count| format!("{count} more"))).collect();
-    format!("{}{}", Erasure::SUMMARY_START, parts.join(" and "))
 }
 
 struct Resolver<'c, 'v, V: StateView> {
@@ -278,7 +271,9 @@ impl<V: StateView> Resolver<'_, '_, V> {
         if !self.context.has(Feature::EventDetails) {
             return Ok(looks_like_marker(text));
         }
-        let named = text.strip_prefix("[erased by ").and_then(|rest| rest.strip_suffix(']'));
+        let named = text
+            .strip_prefix(marks::ERASED_BY)
+            .and_then(|rest| rest.strip_suffix(']'));
         let Some(id) = named.and_then(|id| RequestId::parse(id).ok()) else {
             return Ok(false);
         };

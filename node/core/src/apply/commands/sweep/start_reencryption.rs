@@ -8,6 +8,7 @@ use crate::audit::AuditAction;
 use crate::outcome::Outcome;
 use crate::proposal::StartReencryption;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::sweep::Sweep;
 
 pub(crate) fn apply<V: StateView>(
@@ -25,7 +26,11 @@ pub(crate) fn apply<V: StateView>(
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let event = AuditEventBuilder::new(AuditAction::EntryDescribed, caller.principal(), path);
-    journal.record_event(event.caller(&caller, groups).comment(Some("re-encryption has started")));
+    journal.record_event(
+        event
+            .caller(&caller, groups)
+            .comment(stored_text::reencryption_started()),
+    );
     journal.put(Change::PutCluster(cluster));
     Ok(journal.finish(outcome))
 }

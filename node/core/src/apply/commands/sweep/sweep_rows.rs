@@ -3,13 +3,14 @@
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::audit::{AuditAction, AuditChange, AuditEvent};
+use crate::audit::{AuditAction, AuditChange};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::proposal::SweepRows;
 use crate::publish_request::PublishRequest;
 use crate::state::{Change, StateView};
+use crate::stored_text;
 use crate::sweep::{Row, Sweep, Usage, expire};
 use crate::value::ConfigValue;
 
@@ -65,12 +66,12 @@ impl<V: StateView> Sweeper<'_, '_, V> {
             return Ok(false);
         };
         let marker = if let Row::Event(_) = row {
-            AuditEvent::erasure_marker(&self.journal.next_event_id())
+            stored_text::erased_in(&self.journal.next_event_id())
         } else {
-            format!("[erased by {}]", request.id)
+            stored_text::erased_by(&request.id)
         };
         if !erasure
-            .erase(&mut self.usage, &request.namespace, &mut row, &marker)?
+            .erase(&mut self.usage, &request.namespace, &mut row, marker.as_str())?
             .is_changed
         {
             return Ok(false);
@@ -79,7 +80,7 @@ impl<V: StateView> Sweeper<'_, '_, V> {
         if let Row::Draft(draft) = row {
             let event = AuditEventBuilder::new(AuditAction::DraftDeleted, &nodes, &draft.namespace).key(&draft.key);
             let change = AuditChange::from_digests(Some(draft.digest()), None);
-            self.journal.record_event(event.change(change).comment(Some(&marker)));
+            self.journal.record_event(event.change(change).comment(marker));
             let (namespace, key) = (draft.namespace, draft.key);
             self.journal.put(Change::DeleteDraft { namespace, key });
             return Ok(true);
@@ -87,9 +88,9 @@ impl<V: StateView> Sweeper<'_, '_, V> {
         if let Row::Event(erased) = &row {
             let event = AuditEventBuilder::new(AuditAction::RequestCommented, &nodes, &request.namespace);
             let change = AuditChange::from_digests(Some(erased.hash), Some(erased.compute_hash()));
-            let note = format!("erased the comment of {}", erased.id);
+            let note = stored_text::comment_erased(&erased.id);
             let event = event.for_request(request).change(change);
-            self.journal.record_event(event.comment(Some(&note)));
+            self.journal.record_event(event.comment(note));
         }
         self.write(row)
     }

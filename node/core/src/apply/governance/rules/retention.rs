@@ -3,6 +3,7 @@
 use crate::apply::context::invalid_field;
 use crate::namespace::HistoryRetention;
 use crate::outcome::Rejection;
+use crate::stored_text::{self, StoredText};
 
 pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) -> Result<(), Rejection> {
     let min = HistoryRetention::MIN_VERSIONS;
@@ -14,7 +15,10 @@ pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) 
 }
 
 /// Describes the change if it shortens the effective retention. `None` as a retention means forever.
-pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Option<HistoryRetention>) -> Option<String> {
+pub(crate) fn retention_loosening(
+    before: Option<HistoryRetention>,
+    after: Option<HistoryRetention>,
+) -> Option<StoredText> {
     let after = after?;
     let HistoryRetention {
         versions,
@@ -23,10 +27,9 @@ pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Optio
     } = after;
     let is_shorter = before
         .is_none_or(|before| versions < before.versions || days < before.days || (all_copies && !before.all_copies));
-    let copies = if all_copies {
-        ", and with allCopies also those of idle and deleted keys, the values of closed requests, and all that deleted namespaces have left, whatever their own retention was"
-    } else {
-        ""
-    };
-    is_shorter.then(|| format!("historyRetention drops all but {versions} versions after {days} days{copies}"))
+    let mut description = stored_text::retention_shortened(versions, days);
+    if all_copies {
+        description = stored_text::with_all_copies(&description);
+    }
+    is_shorter.then_some(description)
 }

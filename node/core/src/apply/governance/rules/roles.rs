@@ -5,27 +5,28 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::access::Role;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
+use crate::apply::refusal::Refusal;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
 use crate::cluster_version::Feature;
 use crate::identity::Identity;
 use crate::loosening::Loosening;
 use crate::namespace::{Governance, RoleAssignments};
 use crate::obstacles::{MIN_ROOT_ADMINS, People, can_be_met};
-use crate::outcome::Rejection;
 use crate::ownership;
 use crate::principal::{Principal, PrincipalKind};
 use crate::setting_name::explain_unsupported_pattern;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
 /// Describes each subject that gains a role, strongest role first. Empty if roles only shrink.
-pub(super) fn role_loosenings(before: &RoleAssignments, after: &RoleAssignments) -> Vec<String> {
+pub(super) fn role_loosenings(before: &RoleAssignments, after: &RoleAssignments) -> Vec<StoredText> {
     let before = strongest_role_by_subject(before);
     let gains = |(subject, role): &(&Principal, Role)| before.get(subject).is_none_or(|previous| previous < role);
     let mut wider: Vec<_> = strongest_role_by_subject(after).into_iter().filter(gains).collect();
     wider.sort_by_key(|(_, role)| Reverse(*role));
     let lines = wider
         .into_iter()
-        .map(|(subject, role)| format!("{subject} becomes {role}"));
+        .map(|(subject, role)| stored_text::role_granted(subject, role));
     lines.collect()
 }
 
@@ -46,7 +47,7 @@ pub(crate) fn root_admins_loosening(
 ) -> Option<Loosening> {
     let [before, after] = [before, after].map(|admins| People::at_version_of(cluster).count(admins));
     (cluster.has(Feature::ComposableSettings) && after < before.min(MIN_ROOT_ADMINS))
-        .then(|| Loosening::new("fewer than two people remain admins of /".to_owned()))
+        .then(|| Loosening::new(stored_text::too_few_root_admins_remain()))
 }
 
 /// Rejects an approver rule that the first namespace of `lineage` has and did not have `before`, if it has a pattern that
@@ -100,24 +101,24 @@ pub(crate) fn check_root_admins<'a>(
     field: &str,
     admins: impl IntoIterator<Item = &'a Principal>,
     identity: &Identity,
-) -> Result<(), Rejection> {
+) -> Result<(), Refusal> {
     let admins: Vec<_> = admins.into_iter().collect();
     let given = admins.len();
     let limit = ClusterGovernance::MAX_ROOT_ADMINS;
     if !(1..=limit).contains(&given) {
-        return Err(invalid_field(
+        return Err(Refusal::invalid_field(
             field,
-            format!("{given} admins of / given, 1 to {limit} are needed"),
+            stored_text::root_admin_count(given, limit),
         ));
     }
     if let Some(conflict) = ownership::find_conflict(&admins, identity) {
-        return Err(invalid_field(field, conflict));
+        return Err(Refusal::invalid_field(field, conflict));
     }
     if !has_person(admins.iter().copied(), identity) {
         let detail = "only machines given, which cannot approve: add a person or a group of people";
         let reason = identity.preset.and_then(|_| identity.explain_non_person(admins));
         let reason = reason.map(|reason| format!(". {reason}")).unwrap_or_default();
-        return Err(invalid_field(field, format!("{detail}{reason}")));
+        Err(invalid_field(field, format!("{detail}{reason}")))?;
     }
     Ok(())
 }

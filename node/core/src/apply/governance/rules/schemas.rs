@@ -1,6 +1,7 @@
 //! Checks the schemas that a namespace binds, and finds the changes of a binding that need approval.
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, check_length};
+use crate::cluster_version::Feature;
 use crate::loosening::Loosening;
 use crate::namespace::{Governance, SchemaBinding, SchemaReference};
 use crate::outcome::Rejection;
@@ -8,6 +9,7 @@ use crate::principal::Actor;
 use crate::schema::max_schema_bytes;
 use crate::schema_text::load_referenced;
 use crate::state::StateView;
+use crate::stored_text;
 
 /// Checks a newly bound schema and the schemas that it refers to. A schema that `actor` may not read is reported as not
 /// found.
@@ -43,7 +45,7 @@ pub(crate) fn check_schema_references<V: StateView>(
     actor: &Actor,
     text: &str,
 ) -> ApplyResult<(), V> {
-    if context.cluster()?.version < 2 {
+    if !context.has(Feature::SchemaReferences) {
         return Ok(());
     }
     load_referenced(text, |reference| bindable_text(context, actor, reference))??;
@@ -86,8 +88,10 @@ pub(crate) fn check_schema_exists<V: StateView>(
 /// schema is laxer. Binding the first schema does not.
 pub(super) fn schema_loosening(before: Option<&SchemaBinding>, after: Option<&SchemaBinding>) -> Option<Loosening> {
     match (before, after) {
-        (Some(before), Some(after)) if before != after => Some(Loosening::with_content("schema is another one", after)),
-        (Some(_), None) => Some(Loosening::new("schema is taken away".to_owned())),
+        (Some(before), Some(after)) if before != after => {
+            Some(Loosening::with_content(stored_text::schema_replaced(), after))
+        }
+        (Some(_), None) => Some(Loosening::new(stored_text::schema_removed())),
         (Some(_), Some(_)) | (None, Some(_) | None) => None,
     }
 }

@@ -3,6 +3,7 @@
 //! Each rule destructures `Workflow` without `..`, so that a new field does not compile until the rule covers it.
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
+use crate::apply::refusal::Refusal;
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
@@ -12,8 +13,9 @@ use crate::namespace::{
 };
 use crate::outcome::Rejection;
 use crate::state::StateView;
+use crate::stored_text::{self, StoredText};
 
-pub(crate) fn check_workflow(field: &str, workflow: Workflow, cluster_version: u16) -> Result<(), Rejection> {
+pub(crate) fn check_workflow(field: &str, workflow: Workflow, cluster_version: u16) -> Result<(), Refusal> {
     let Workflow {
         min_approvers,
         channels,
@@ -31,34 +33,37 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow, cluster_version: u
     } = workflow;
     let limit = Workflow::MAX_APPROVERS;
     if channels.is_some_and(|channels| !channels.kubernetes && !channels.http) {
-        return Err(invalid_field(&format!("{field}.channels"), "at least one must be open"));
+        Err(invalid_field(&format!("{field}.channels"), "at least one must be open"))?;
     }
     if max_keys_per_request == Some(0) {
-        return Err(invalid_field(
+        Err(invalid_field(
             &format!("{field}.maxKeysPerRequest"),
             "it must be 1 or more",
-        ));
+        ))?;
     }
     if max_undo_window > Some(Workflow::MAX_UNDO_WINDOW) {
         let detail = format!("it must be at most {}", Workflow::MAX_UNDO_WINDOW);
-        return Err(invalid_field(&format!("{field}.maxUndoWindow"), detail));
+        Err(invalid_field(&format!("{field}.maxUndoWindow"), detail))?;
     }
     if default_undo_window > Some(workflow.effective_max_undo_window()) {
-        let detail = format!(
-            "it must be at most maxUndoWindow ({})",
-            workflow.effective_max_undo_window()
-        );
-        return Err(invalid_field(&format!("{field}.defaultUndoWindow"), detail));
+        let detail = stored_text::undo_window_too_long(workflow.effective_max_undo_window());
+        return Err(Refusal::invalid_field(&format!("{field}.defaultUndoWindow"), detail));
     }
     let least = u8::from(!Feature::UnreviewedRequests.is_in(cluster_version));
-    let detail = if !(least..=limit).contains(&min_approvers) {
-        format!("{min_approvers} given, it must be {least} to {limit}")
-    } else if min_approvers == 0 && require_approval {
-        "0 needs requireApproval: false in the same workflow".to_owned()
-    } else {
-        return Ok(());
-    };
-    Err(invalid_field(&format!("{field}.minApprovers"), detail))
+    let field = format!("{field}.minApprovers");
+    if !(least..=limit).contains(&min_approvers) {
+        Err(invalid_field(
+            &field,
+            format!("{min_approvers} given, it must be {least} to {limit}"),
+        ))?;
+    }
+    if min_approvers == 0 && require_approval {
+        return Err(Refusal::invalid_field(
+            &field,
+            stored_text::zero_approvers_need_no_approval(),
+        ));
+    }
+    Ok(())
 }
 
 /// Checks that `workflow` is at least as strict as its `ancestors` (nearest first), and leaves every descendant an open
@@ -83,11 +88,8 @@ pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
         let is_unset = effective_workflow(iter_lineage(&lineage)).channels.is_none();
         let own = own.or_else(|| is_unset.then(|| effective_channels(iter_lineage(&lineage))));
         if own.is_some_and(|own| !((own.kubernetes && open.kubernetes) || (own.http && open.http))) {
-            let detail = format!(
-                "none would be left open in {}; change its channels first",
-                descendant.path
-            );
-            Err(invalid_field("workflow.channels", detail))?;
+            let detail = stored_text::no_channel_left_in(&descendant.path);
+            Err(Refusal::invalid_field("workflow.channels", detail))?;
         }
     }
     Ok(())
@@ -203,7 +205,9 @@ pub(crate) fn find_inherited_workflow_loosening(
         effective.min_approvers = 0;
     }
     let opens = match (inherited.channels, effective.channels) {
-        (Some(old_channels), Some(new_channels)) => channel_loosenings(old_channels, new_channels).next(),
+        (Some(old_channels), Some(new_channels)) => {
+            channel_loosenings(old_channels, new_channels).next().map(String::from)
+        }
         // By default only the managing channel is open, so opening both is a loosening.
         (None, Some(new_channels)) => (new_channels.kubernetes && new_channels.http)
             .then(|| "workflow.channels opens more than where it is managed from".to_owned()),
@@ -211,11 +215,12 @@ pub(crate) fn find_inherited_workflow_loosening(
     };
     workflow_loosenings(inherited, effective, cluster)
         .next()
+        .map(String::from)
         .or(opens)
         .or_else(|| {
             new.workflow
                 .filter(|own| own.rollback == Some(RollbackMode::Instant) && !inherited.allows_instant_rollback())
-                .map(|_| "workflow.rollback becomes instant".to_owned())
+                .map(|_| stored_text::rollback_becomes_instant().into())
         })
 }
 
@@ -223,7 +228,7 @@ pub(super) fn workflow_loosenings(
     before: Workflow,
     after: Workflow,
     cluster: &ClusterRecord,
-) -> impl Iterator<Item = String> + use<> {
+) -> impl Iterator<Item = StoredText> + use<> {
     let Workflow {
         require_approval,
         min_approvers,
@@ -247,38 +252,31 @@ pub(super) fn workflow_loosenings(
     let is_instant = !before.allows_instant_rollback() && after.allows_instant_rollback();
     let is_unset = before.rollback == Some(RollbackMode::Reviewed) && rollback.is_none();
     let max_keys = |workflow: Workflow| workflow.max_keys_per_request.map_or(usize::MAX, usize::from);
-    let more_keys = match max_keys_per_request {
-        Some(max) => format!("workflow.maxKeysPerRequest rises to {max}"),
-        None => "workflow.maxKeysPerRequest is removed".to_owned(),
-    };
+    let more_keys = max_keys_per_request.map_or_else(stored_text::max_keys_removed, stored_text::max_keys_raised);
     let undo_window = after.effective_max_undo_window();
     let looser = [
         (max_keys(after) > max_keys(before)).then_some(more_keys),
-        is_unreviewed.then(|| "workflow.requireApproval is switched off".to_owned()),
-        (to < from).then(|| format!("workflow.minApprovers goes from {from} to {to}")),
-        is_automatic.then(|| "workflow.publish becomes automatic".to_owned()),
-        is_instant.then(|| "workflow.rollback becomes instant".to_owned()),
-        is_unset.then(|| "workflow.rollback may be instant below".to_owned()),
-        (before.denies_warnings() && !after.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
-        (undo_window > before.effective_max_undo_window())
-            .then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
+        is_unreviewed.then(stored_text::approval_turned_off),
+        (to < from).then(|| stored_text::min_approvers_lowered(from, to)),
+        is_automatic.then(stored_text::publishing_becomes_automatic),
+        is_instant.then(stored_text::rollback_becomes_instant),
+        is_unset.then(stored_text::rollback_may_be_instant_below),
+        (before.denies_warnings() && !after.denies_warnings()).then(stored_text::warnings_allowed),
+        (undo_window > before.effective_max_undo_window()).then(|| stored_text::max_undo_window_raised(undo_window)),
         (cluster.protects_inherited(before) && !cluster.protects_inherited(after))
-            .then(|| "workflow.protectInherited is turned off".to_owned()),
+            .then(stored_text::protection_turned_off),
         (after.auto_undo_window() < before.auto_undo_window()).then(|| match after.auto_undo_window() {
-            Some(window) => format!("workflow.autoUndo ends after {window}"),
-            None => "workflow.autoUndo is turned off".to_owned(),
+            Some(window) => stored_text::auto_undo_shortened(window),
+            None => stored_text::auto_undo_turned_off(),
         }),
     ];
     looser.into_iter().flatten()
 }
 
-pub(super) fn channel_loosenings(before: Channels, after: Channels) -> impl Iterator<Item = String> {
+pub(super) fn channel_loosenings(before: Channels, after: Channels) -> impl Iterator<Item = StoredText> {
     let opened = [
-        (after.kubernetes && !before.kubernetes).then_some("kubernetes"),
-        (after.http && !before.http).then_some("http"),
+        (after.kubernetes && !before.kubernetes).then(stored_text::kubernetes_channel_opened),
+        (after.http && !before.http).then(stored_text::http_channel_opened),
     ];
-    opened
-        .into_iter()
-        .flatten()
-        .map(|channel| format!("workflow.channels opens {channel}"))
+    opened.into_iter().flatten()
 }

@@ -1,6 +1,5 @@
 //! The leader's timed steps for temporary changes. A step that fails is reported once, and tried again later.
 
-use super::describe_rejection;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -10,13 +9,13 @@ use crate::apply::workflow::publication::Publisher;
 use crate::apply::workflow::undo::{UndoInput, apply_undo, can_still_be_served};
 use crate::audit::AuditAction;
 use crate::ids::Period;
-use crate::outcome::{Outcome, Rejection};
+use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::proposal::PublishHeld;
 use crate::publish_request::{PublishRequest, UndoRecord};
 use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
-use crate::text::truncate;
+use crate::stored_text::{self, StoredText};
 use crate::webhook::WebhookEvent;
 
 /// Takes `request` back if its time is over.
@@ -36,14 +35,14 @@ pub(super) fn expire<V: StateView>(
         .map_err(ApplyError::Storage)?
         .is_empty();
     if is_deleted || (is_covered && !can_still_be_served(context, &request)?) {
-        let note = format!("expired at {end}; all of its keys have been published since");
+        let note = stored_text::expired_at(end).with_clause(Some(stored_text::keys_published_since()));
         request.undone = Some(Box::new(UndoRecord {
             by: Principal::nodes(),
             at: context.time,
             position: context.position,
-            comment: Some(note.clone()),
+            comment: Some(note.to_string()),
         }));
-        return report(context, request, lineage, &note, None);
+        return report(context, request, lineage, note, None);
     }
     let undo = || {
         let input = UndoInput {
@@ -51,17 +50,14 @@ pub(super) fn expire<V: StateView>(
             lineage,
             caller: None,
             is_expiry: true,
-            comment: Some(&format!("expired at {end}")),
+            comment: Some(stored_text::expired_at(end)),
             verdict: command.verdict.as_ref(),
         };
         apply_undo(context, input)
     };
     match attempt::<_, V>(command, undo)? {
         Ok(update) => Ok(update),
-        Err(why) => {
-            let failure = format!("it has expired and cannot be taken back: {why}");
-            set_failure(context, request, lineage, Some(failure))
-        }
+        Err(why) => set_failure(context, request, lineage, Some(stored_text::cannot_expire(&why))),
     }
 }
 
@@ -74,7 +70,7 @@ pub(super) fn recheck_standby<V: StateView>(
 ) -> ApplyResult<StateUpdate, V> {
     let mut journal = Journal::new(context);
     if let Some(end) = standby.available_until().filter(|end| *end <= context.time) {
-        let note = format!("the standby change was available until {end}; submit it again");
+        let note = stored_text::standby_ran_out(end);
         supersede_approved(context, &mut journal, &mut standby, lineage, note)?;
         return Ok(journal.finish(Outcome::Request(Box::new(standby))));
     }
@@ -82,7 +78,7 @@ pub(super) fn recheck_standby<V: StateView>(
     let (publisher, period) = (Publisher::LastApprover(&nodes), Period::from_secs(1));
     let trial = || publish_activation(context, &mut journal, (&standby, lineage), publisher, period, verdict);
     let failure = attempt::<_, V>(command, trial)?.err();
-    let failure = failure.map(|why| format!("the standby change cannot be activated: {why}"));
+    let failure = failure.map(|why| stored_text::standby_unavailable(&why));
     set_failure(context, standby, lineage, failure)
 }
 
@@ -90,14 +86,14 @@ pub(super) fn recheck_standby<V: StateView>(
 fn attempt<T, V: StateView>(
     command: &PublishHeld,
     action: impl FnOnce() -> ApplyResult<T, V>,
-) -> ApplyResult<Result<T, String>, V> {
-    if let Some(refusal) = &command.refusal {
-        return Ok(Err(refusal.clone()));
+) -> ApplyResult<Result<T, StoredText>, V> {
+    if let Some(refusal) = StoredText::comment_of(command) {
+        return Ok(Err(refusal));
     }
     match action() {
         Ok(value) => Ok(Ok(value)),
-        Err(error @ (ApplyError::Storage(_) | ApplyError::Rejected(Rejection::VerdictOutdated))) => Err(error),
-        Err(ApplyError::Rejected(rejection)) => Ok(Err(describe_rejection(&rejection))),
+        Err(ApplyError::Rejected(refusal)) if !refusal.is_verdict_outdated() => Ok(Err(refusal.into_stored_text())),
+        Err(error) => Err(error),
     }
 }
 
@@ -105,23 +101,16 @@ fn set_failure<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
     lineage: &Lineage,
-    failure: Option<String>,
+    failure: Option<StoredText>,
 ) -> ApplyResult<StateUpdate, V> {
-    let failure = failure.map(|it| truncate(&it, ReviewStatement::MAX_COMMENT_BYTES));
-    if request.failure() == failure.as_deref() {
+    let failure = failure.map(|it| it.truncated(ReviewStatement::MAX_COMMENT_BYTES));
+    if request.failure() == failure.as_ref().map(StoredText::as_str) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
-    request.temporary.get_or_insert_default().failure.clone_from(&failure);
-    let note = failure
-        .as_deref()
-        .unwrap_or("the standby change can be activated again");
-    report(
-        context,
-        request,
-        lineage,
-        note,
-        failure.as_ref().map(|_| WebhookEvent::Rejected),
-    )
+    request.temporary.get_or_insert_default().failure = failure.clone().map(String::from);
+    let webhook = failure.as_ref().map(|_| WebhookEvent::Rejected);
+    let note = failure.unwrap_or_else(stored_text::standby_available_again);
+    report(context, request, lineage, note, webhook)
 }
 
 /// Stores `request` with an audit event. Released clients and verifiers accept a comment in any state.
@@ -129,12 +118,12 @@ fn report<V: StateView>(
     context: &Context<'_, V>,
     request: PublishRequest,
     lineage: &Lineage,
-    note: &str,
+    note: StoredText,
     webhook: Option<WebhookEvent>,
 ) -> ApplyResult<StateUpdate, V> {
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), &request.namespace);
-    journal.record_event(event.for_request(&request).comment(Some(note)));
+    journal.record_event(event.for_request(&request).comment(note));
     if let Some(webhook) = webhook {
         journal.enqueue_webhooks(context, lineage, webhook)?;
     }
