@@ -434,6 +434,12 @@ many-requests: prepare ## Decide many PublishRequests at once; measure time, mem
 
 ##@ Release
 
+.PHONY: record-replay
+record-replay: prepare ## Record what this version answers and writes for the logs of the core's tests, in e2e/testdata/VERSION
+	@captured=$$(mktemp); trap 'rm -f "$$captured"' EXIT; export CONFMAN_CAPTURE_LOGS=$$captured; \
+	$(STEP) "the core's tests" cargo test --workspace --locked --quiet --test core; \
+	$(STEP) "recording" cargo test --workspace --locked --quiet --test store -- --ignored replay::record::
+
 .PHONY: check-release
 check-release:
 	@$(STEP) "release checks" e2e/scripts/check-release

@@ -7858,7 +7858,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.8.0
+          image: localhost/confman-operator:0.9.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -7871,7 +7871,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.8.0"
+              value: "localhost/confman-node:0.9.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -7938,7 +7938,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.8.0
+          image: localhost/confman-operator:0.9.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -7951,7 +7951,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.8.0"
+              value: "localhost/confman-node:0.9.0"
           ports:
             - name: observe
               containerPort: 8081

@@ -23,6 +23,7 @@ fn releasable(name: &str) -> Checkout {
     let checkout = Checkout::new(name, &files);
     checkout.write("CHANGELOG.md", &format!("## {VERSION} (2026-01-31)\n\n- A change.\n"));
     checkout.write("e2e/testdata/releases.txt", "");
+    checkout.write(&format!("e2e/testdata/{VERSION}/replay.gz"), "");
     checkout.run(&format!("git init --quiet && {COMMIT}"), 0);
     checkout
 }
@@ -39,6 +40,13 @@ fn consistent_commit_passes_before_and_after_tagging() {
     check(&checkout, "", 0);
     checkout.run(&format!("git tag v{VERSION}"), 0);
     check(&checkout, "", 0);
+}
+
+#[test]
+fn release_without_recorded_logs_is_refused() {
+    let checkout = releasable("recording");
+    checkout.run(&format!("rm e2e/testdata/{VERSION}/replay.gz && {COMMIT}"), 0);
+    assert_contains(&check(&checkout, "", 1), "fix: make record-replay");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use proptest::test_runner::{RngAlgorithm, TestRng};
     clippy::disallowed_methods,
     reason = "the variables only choose which histories a test runs"
 )]
-fn read_variable(name: &str) -> Option<String> {
+pub(crate) fn read_variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|text| !text.is_empty())
 }
 

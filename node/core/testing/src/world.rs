@@ -27,6 +27,7 @@ use crate::builders::{
     KEY, KEY_DAYS, KUBERNETES_NAMESPACE, claim, cluster_id, governance, initialise_at, key, nonce, path,
     put_entry_command, request_id, seconds, settings, sign, spec, stamp_key, stamped_review_command, user, workflow,
 };
+use crate::capture::capture_last_entry;
 
 #[derive(Clone)]
 pub struct LoggedProposal {
@@ -132,8 +133,7 @@ impl World {
         // A request that waits for a person records that the teams behind it were read again.
         let is_renewal = matches!(proposal.command, Command::VerifyPullRequests(_))
             && matches!(applied.changes.as_slice(), [Change::PutRequest(request)] if request.evidence().is_some_and(|it| it.teams_read_at.is_some()));
-        let is_report =
-            stays_held || is_renewal || (!events && matches!(proposal.command, Command::ReportPullRequestCheck(_)));
+        let is_report = stays_held || is_renewal || (!events && !proposal.command.is_audited());
         let is_audited = changes_governed_state(&applied) && !is_report;
         // Only the start and end of a sweep are always audited, and retention never is.
         let is_sweep = matches!(proposal.command, Command::SweepRows(_))
@@ -145,6 +145,7 @@ impl World {
             proposal,
             applied: applied.clone(),
         });
+        capture_last_entry(self);
         applied
     }
 

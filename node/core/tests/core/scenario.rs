@@ -218,6 +218,10 @@ impl ScenarioRunner {
         }
     }
 
+    pub(crate) fn elapsed_seconds(&self) -> i64 {
+        (self.world.now.as_millis() - seconds(0).as_millis()) / 1000
+    }
+
     fn id(&self, name: &str) -> String {
         self.names.get(name).cloned().unwrap_or_else(|| name.to_owned())
     }

@@ -26,14 +26,14 @@ pub(crate) fn all() -> Vec<(String, String)> {
 
 #[test]
 fn every_scenario_gives_expected_results() {
-    let failed: Vec<String> = all()
-        .into_iter()
-        // A step that cannot be built panics, which must not hide its file or the results of the others.
-        .filter_map(|(name, text)| match std::panic::catch_unwind(|| run(&name, &text)) {
-            Ok(result) => result.err(),
-            Err(_) => Some(format!("{name}: a step panicked")),
-        })
-        .collect();
+    let mut failed = Vec::new();
+    for (name, text) in all() {
+        // A step that cannot be built panics, which must not hide the results of the other files. The thread's name
+        // also tells a captured log where it comes from.
+        let (thread, file) = (std::thread::Builder::new().name(name.clone()), name.clone());
+        let ended = thread.spawn(move || run(&file, &text)).expect("a thread").join();
+        failed.extend(ended.unwrap_or_else(|_| Err(format!("{name}: a step panicked"))).err());
+    }
     assert!(failed.is_empty(), "{}", failed.join("\n"));
 }
 

@@ -7,4 +7,5 @@ mod flips;
 mod golden;
 mod kill;
 mod newer_formats;
+mod replay;
 mod suite;
