@@ -316,8 +316,9 @@ impl StateView for MemoryState {
     }
 
     fn open_requests(&self) -> Result<Vec<RequestId>, Infallible> {
-        let open = self.requests.values().filter(|request| !request.state.is_final());
-        Ok(open.map(|request| request.id.clone()).collect())
+        let mut open: Vec<_> = self.requests.values().filter(|it| !it.state.is_final()).collect();
+        open.sort_by_key(|request| &request.namespace);
+        Ok(open.into_iter().map(|request| request.id.clone()).collect())
     }
 
     fn expiring_requests(&self) -> Result<Vec<RequestId>, Infallible> {

@@ -115,7 +115,8 @@ pub trait StateView {
     fn comments(&self, _id: &RequestId) -> Result<Vec<Comment>, Self::Error> {
         Ok(Vec::new())
     }
-    /// The IDs of the requests that await review or publication.
+    /// The IDs of the requests that await review or publication, by namespace and then by ID. Audit events follow this
+    /// order.
     fn open_requests(&self) -> Result<Vec<RequestId>, Self::Error>;
     /// The IDs of the published requests that have yet to expire. Defaulted for the same reason as [`Self::list_keys`].
     fn expiring_requests(&self) -> Result<Vec<RequestId>, Self::Error> {
