@@ -1,4 +1,4 @@
-//! The GitOps guide's commands add Argo CD's health checks to `argocd-cm`, and remove nothing from it. `argocd_cm.sh`
+//! The guide's commands add Argo CD's health checks to `argocd-cm`, and remove nothing from it. `argocd_cm.sh`
 //! has the steps.
 
 use std::process::{Command, Stdio};

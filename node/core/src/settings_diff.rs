@@ -121,11 +121,13 @@ fn hide_webhook_credentials(settings: &mut Value) {
     for target in targets.into_iter().flatten() {
         if let Some(Value::String(url)) = target.get_mut("url") {
             let origin: Vec<&str> = url.split(['/', '?']).take(3).collect();
-            *url = format!("{}/… {}", origin.join("/"), fingerprint(url));
+            *url = stored_text::hidden_url(&origin.join("/"), &fingerprint(url)).into();
         }
         if let Some(Value::Object(headers)) = target.get_mut("headers") {
             for value in headers.values_mut() {
-                *value = format!("… {}", fingerprint(&value.to_string())).into();
+                *value = stored_text::hidden_header(&fingerprint(&value.to_string()))
+                    .as_str()
+                    .into();
             }
         }
     }
@@ -133,7 +135,7 @@ fn hide_webhook_credentials(settings: &mut Value) {
 
 /// Tells two hidden texts apart.
 fn fingerprint(text: &str) -> String {
-    format!("({:.6})", Digest::of(text.as_bytes()).hex())
+    Digest::of(text.as_bytes()).hex()
 }
 
 #[cfg(test)]

@@ -4,8 +4,8 @@
 //! its log to another state than its peers. New words need a new function, behind a new cluster version. Every message
 //! outside this module may be reworded freely.
 //!
-//! Whatever stores a sentence takes a [`StoredText`]. Only this module can make one, from its own words or from a text
-//! that is part of the log already.
+//! Audit events, steps and loosenings take a [`StoredText`]. Only this module can make one, from its own words or from a
+//! text that is part of the log already. The public fields of rows are plain strings, and must be filled from one.
 
 /// Defines a function for each sentence, whose arguments fill its placeholders.
 macro_rules! sentences {

@@ -356,10 +356,7 @@ pub(super) fn check_urgent_carries_no_new_failure<V: StateView>(
             };
             for carried in history.carried_changes(namespace, key, &stack, change.value)? {
                 if carried.change.has_failed() && !carried.failed_before_approval_of(request) {
-                    return Ok(Some(Refusal::unsettled(
-                        &carried,
-                        stored_text::carries_new_failure(key),
-                    )));
+                    return Ok(Some(Refusal::unsettled(carried, stored_text::carries_new_failure(key))));
                 }
             }
         }

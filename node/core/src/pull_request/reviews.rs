@@ -163,7 +163,7 @@ impl ReviewContext<'_> {
         if *person == login
             && let Some(other) = find_person_without_account(self.request, self.identity, &self.forge.name)
         {
-            Err(stored_text::may_be_contributor(&other))?;
+            Err(stored_text::may_be_contributor(other))?;
         }
         // One person may have several accounts, and their objection from any of them stands.
         let is_later_objection = |other: &ForgeReview| {

@@ -8,6 +8,10 @@ use crate::text::truncate;
 const MAX_WRITERS_BYTES: usize = 256;
 
 sentences! {
+    with_way_out(reported: &str, way_out: &StoredText) = "{reported}; {way_out}";
+}
+
+sentences! {
     written_by_people() = "people wrote this change in Git, so it needs no extra approval";
     author_unknown(account: &str, reason: &StoredText) = "the author is not established: {account} {reason}";
     review_not_counted(account: &str, reason: &StoredText) = "not counted: {account} {reason}";

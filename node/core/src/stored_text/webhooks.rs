@@ -13,3 +13,9 @@ sentences! {
     timed_out() = "no answer in time";
     answer_broken() = "the answer broke off or was not http";
 }
+
+// What the history of settings keeps of a webhook's credentials.
+sentences! {
+    hidden_url(origin: &str, fingerprint: &str) = "{origin}/… ({fingerprint:.6})";
+    hidden_header(fingerprint: &str) = "… ({fingerprint:.6})";
+}

@@ -1,6 +1,6 @@
 //! Captures the Raft logs that the tests of the rules produce, so that a release can record them.
 //!
-//! With `CONFMAN_CAPTURE_LOGS=FILE`, every [`World`](crate::world::World) appends its entries to that file.
+//! With `CONFMAN_CAPTURE_LOGS=FILE`, every `World` appends its entries to that file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -10,14 +10,16 @@ use std::sync::{LazyLock, Mutex};
 
 use confman_core::digest::Digest;
 use confman_core::ids::LogPosition;
+use confman_core::memory::MemoryState;
 use confman_core::proposal::Proposal;
 use confman_core::state::StateView as _;
 use serde::{Deserialize, Serialize};
 
 use crate::seeds::read_variable;
-use crate::world::{LoggedProposal, World};
 
 pub const CAPTURE_VARIABLE: &str = "CONFMAN_CAPTURE_LOGS";
+/// The test module whose logs exist to be recorded, so that all of them are.
+pub const VERSION_GATES: &str = "version_gates";
 /// Tests of limits have longer logs and larger entries, which would only fill the recording.
 const MAX_LOG_ENTRIES: usize = 160;
 const MAX_PROPOSAL_BYTES: usize = 8192;
@@ -56,21 +58,30 @@ static CAPTURE: LazyLock<Option<Mutex<Capture>>> = LazyLock::new(|| {
     Some(Mutex::new(Capture { file, counts }))
 });
 
-/// Appends the last entry of `world` to the capture file, if there is one.
-pub(crate) fn capture_last_entry(world: &World) {
-    let (Some(capture), Some((last, earlier))) = (CAPTURE.as_ref(), world.log.split_last()) else {
+/// Appends the last entry of `log`, which has led to `state`, to the capture file, if there is one.
+pub(crate) fn capture_last_entry<'a>(state: &MemoryState, log: impl Iterator<Item = (LogPosition, &'a Proposal)>) {
+    let Some(capture) = CAPTURE.as_ref() else {
+        return;
+    };
+    let log: Vec<_> = log.collect();
+    let Some((last, earlier)) = log.split_last() else {
         return;
     };
     let source = std::thread::current().name().unwrap_or_default().to_owned();
-    let cluster = world.state.cluster().expect("memory is always readable");
+    let cluster = state.cluster().expect("memory is always readable");
     let cluster_version = cluster.map_or(0, |cluster| cluster.version);
     let mut capture = capture.lock().expect("no capture has panicked");
     let count = capture.counts.entry((source.clone(), cluster_version)).or_default();
-    if *count >= MAX_ENTRIES || world.log.len() > MAX_LOG_ENTRIES {
+    if *count >= MAX_ENTRIES || log.len() > MAX_LOG_ENTRIES {
         return;
     }
     *count += 1;
 
+    // Returns the digest of a log that goes on with `entry`, or `None` if that entry is too large to record.
+    let extend_digest = |log: Digest, (position, proposal): &(LogPosition, &Proposal)| {
+        let json = serde_json::to_vec(&(log, position, proposal)).expect("an entry serialises");
+        (json.len() <= MAX_PROPOSAL_BYTES || source.starts_with(VERSION_GATES)).then(|| Digest::of(&json))
+    };
     let Some(before) = earlier.iter().try_fold(Digest::ZERO, extend_digest) else {
         return;
     };
@@ -82,17 +93,11 @@ pub(crate) fn capture_last_entry(world: &World) {
         before,
         after,
         cluster_version,
-        position: last.at,
-        proposal: last.proposal.clone(),
+        position: last.0,
+        proposal: last.1.clone(),
     };
     let line = serde_json::to_string(&entry).expect("an entry serialises") + "\n";
     capture.file.write_all(line.as_bytes()).expect("the file is writable");
-}
-
-/// Returns the digest of a log that goes on with `entry`, or `None` if that entry is too large to record.
-fn extend_digest(log: Digest, entry: &LoggedProposal) -> Option<Digest> {
-    let json = serde_json::to_vec(&(log, entry.at, &entry.proposal)).expect("an entry serialises");
-    (json.len() <= MAX_PROPOSAL_BYTES).then(|| Digest::of(&json))
 }
 
 /// Reads a capture file. The logs are ordered by source, and then as that source has produced them.

@@ -19,6 +19,7 @@ use std::fs::File;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::PathBuf;
 
+use confman_core::cluster::NEWEST_VERSION;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -52,16 +53,22 @@ pub struct Recording {
     pub logs: Vec<Log>,
 }
 
-/// The releases that must have a recording, each with its highest cluster version. The oldest comes first.
+/// The releases that must have a recording, each with its highest cluster version. The oldest comes first. The
+/// unreleased version is among them once it has one, so that its gaps show before it is tagged.
 pub fn recorded_releases() -> Vec<(&'static str, u16)> {
     let parse = |line: &'static str| {
         let words: Vec<&str> = line.split(' ').collect();
         (words[0], words[2].parse().expect("a cluster version"))
     };
     let releases = RELEASES.lines().map(parse);
-    releases
+    let mut recorded: Vec<_> = releases
         .filter(|(_, cluster_version)| *cluster_version >= FIRST_RECORDED_CLUSTER_VERSION)
-        .collect()
+        .collect();
+    let current = env!("CARGO_PKG_VERSION");
+    if file_of(current).exists() && recorded.iter().all(|(release, _)| *release != current) {
+        recorded.push((current, NEWEST_VERSION));
+    }
+    recorded
 }
 
 pub fn folder_of(release: &str) -> PathBuf {

@@ -145,7 +145,7 @@ impl World {
             proposal,
             applied: applied.clone(),
         });
-        capture_last_entry(self);
+        capture_last_entry(&self.state, self.log.iter().map(|it| (it.at, &it.proposal)));
         applied
     }
 

@@ -7,10 +7,12 @@ use confman_core::deploy::{DEPLOYS_LABEL, file_digest};
 use confman_core::namespace::NamespaceSettings;
 use confman_core::principal::Actor;
 use confman_core::proposal::{
-    Command, DecideRollout, DeployedValue, MoveRollout, PublishDeploy, RolloutDecision, RolloutStep,
+    Command, DecideRollout, DeployedValue, MoveRollout, PublishDeploy, PutSchema, RolloutDecision, RolloutStep,
 };
 use confman_core::publish_request::Decision;
 use confman_core::safeguards::SAFEGUARDS_LABEL;
+use confman_core::schema::MAX_SCHEMA_BYTES;
+use confman_core::stamp::StampedUser;
 use confman_testing::builders::{
     KEY_DAYS, caller, governance, http_review_command, key, path, put_namespace_command, result_label, seconds, value,
     workflow,
@@ -78,7 +80,25 @@ fn pending_declaration_outlasts_its_key_with_retired_stamp_keys() {
         world.now = seconds((KEY_DAYS + 1) * 24 * 3600);
         result_label(&world.apply_declaration(&declaration))
     });
-    assert_eq!(results, ["StampKeyExpired", "ok"]);
+    assert_eq!(results, ["StampKeyExpired", "pending"]);
+}
+
+/// These two gates compare the version itself, so the core's check of the recordings does not know them.
+#[test]
+fn version_one_has_lower_limits_for_schemas_and_groups() {
+    let results = [1, 2].map(|version| {
+        let mut world = World::with_payments_at(version, workflow(1));
+        let stored = world.apply(Command::PutSchema(PutSchema {
+            actor: caller("root"),
+            path: path("/large"),
+            text: json!({"description": "x".repeat(MAX_SCHEMA_BYTES)}).to_string(),
+            expected_revision: None,
+        }));
+        let groups: Vec<String> = (0..=StampedUser::MAX_GROUPS).map(|at| format!("g{at}")).collect();
+        let submitted = world.submit(&format!("ada+{}", groups.join("+")), "r1", "1");
+        [result_label(&stored), result_label(&submitted)]
+    });
+    assert_eq!(results, [["InvalidField", "InvalidStamp"], ["ok", "ok"]]);
 }
 
 #[test]

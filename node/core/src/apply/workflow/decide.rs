@@ -156,7 +156,7 @@ fn stale_base_reason<V: StateView>(
     let base = request.base_version;
     match &request.subject {
         Subject::Key(_) if request.is_standby() => {
-            Ok(find_changed_base(context, request)?.map(|key| stored_text::standby_base_changed(&key)))
+            Ok(find_changed_base(context, request)?.map(stored_text::standby_base_changed))
         }
         Subject::Key(spec) => {
             let mut history = History::new(context.view);

@@ -7,7 +7,7 @@ use confman_core::apply::{Transition, apply};
 use confman_core::memory::MemoryState;
 use confman_core::proposal::Proposal;
 use confman_core::state::StateView as _;
-use confman_testing::capture::{CAPTURE_VARIABLE, CapturedLog, read_captured_logs};
+use confman_testing::capture::{CAPTURE_VARIABLE, CapturedLog, VERSION_GATES, read_captured_logs};
 use confman_testing::recording::{Recorder, Recording, recorded_releases};
 
 use super::as_in_log;
@@ -17,8 +17,6 @@ use super::sentences::record_sentences;
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
 /// How many logs of each test module are kept for each cluster version, even if they show nothing new.
 const LOGS_PER_MODULE: usize = 2;
-/// The test module whose logs exist to be recorded.
-const VERSION_GATES: &str = "version_gates";
 
 /// The proposals of each log that an earlier release has recorded.
 fn known_logs() -> BTreeSet<Vec<String>> {

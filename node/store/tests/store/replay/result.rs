@@ -83,8 +83,8 @@ fn answer_of(transition: &Transition) -> Part {
 /// Returns the kind, the name and the bytes of the row that `change` writes. A deletion has no bytes. The store's own
 /// indexes are left out, because it derives them from these rows.
 fn row_of(change: &Change) -> (&'static str, String, Vec<u8>) {
-    fn put(kind: &'static str, name: impl ToString, record: &impl Record) -> (&'static str, String, Vec<u8>) {
-        (kind, name.to_string(), encode(record))
+    fn put(kind: &'static str, name: impl std::fmt::Display, record: &impl Record) -> (&'static str, String, Vec<u8>) {
+        (kind, format!("{name}"), encode(record))
     }
     let empty = |kind: &'static str, name: String| (kind, name, Vec::new());
     match change {

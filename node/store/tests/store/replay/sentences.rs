@@ -8,7 +8,7 @@ use confman_testing::recording::{folder_of, recorded_releases};
 const MODULE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/src/stored_text");
 const FILE: &str = "stored-text.txt";
 
-/// The string literals of the module, without the names in their placeholders.
+/// The string literals of the module, each after the name of the sentence or constant that it defines, if any.
 fn current_sentences() -> BTreeSet<String> {
     let mut sentences = BTreeSet::new();
     for file in fs::read_dir(MODULE).expect("the module is a folder") {
@@ -18,14 +18,22 @@ fn current_sentences() -> BTreeSet<String> {
             .map(str::trim_start)
             .filter(|line| !line.starts_with("//"));
         let code = lines.collect::<Vec<_>>().join("\n").replace("\\\n", "");
-        sentences.extend(code.split('"').skip(1).step_by(2).map(without_placeholder_names));
+        let parts: Vec<&str> = code.split('"').collect();
+        for pair in parts.chunks_exact(2) {
+            sentences.insert(format!("{}\"{}\"", defined_name(pair[0]), pair[1]));
+        }
     }
     sentences
 }
 
-fn without_placeholder_names(literal: &str) -> String {
-    let parts: Vec<&str> = literal.split(['{', '}']).step_by(2).collect();
-    format!("\"{}\"", parts.join("{}"))
+/// Returns `name = ` if `code` ends with `name(arguments) =` or `NAME: &str =`.
+fn defined_name(code: &str) -> String {
+    let Some(definition) = code.trim_end().strip_suffix('=') else {
+        return String::new();
+    };
+    let statement = definition.rsplit([';', '{']).next().unwrap_or_default();
+    let name = statement.rsplit("const ").next().unwrap_or_default();
+    format!("{} = ", name.split(['(', ':']).next().unwrap_or_default().trim())
 }
 
 pub(super) fn record_sentences(release: &str) {

@@ -40,7 +40,10 @@ pub(crate) fn apply<V: StateView>(
         Some(known) => {
             let way_out = describe_way_out(identity, &known.forge, &known.contributors);
             let way_out = way_out.filter(|_| !known.contributors.contains(&stored.requested_by));
-            let message = way_out.map_or_else(|| reason.clone(), |way_out| format!("{reason}; {way_out}"));
+            let message = way_out.map_or_else(
+                || reason.clone(),
+                |way_out| stored_text::with_way_out(reason, &way_out).into(),
+            );
             PullRequestCheck::Attributed(Fallback {
                 message,
                 is_forge_unavailable,
