@@ -172,6 +172,7 @@ impl ProblemType {
             Rejection::NamespaceNotFound { .. }
             | Rejection::DraftNotFound { .. }
             | Rejection::KeyNotFound { .. }
+            | Rejection::KeyInherited { .. }
             | Rejection::VersionNotFound { .. }
             | Rejection::SchemaNotFound { .. }
             | Rejection::ApiKeyNotFound { .. }

@@ -130,6 +130,8 @@ pub enum Feature {
     UnprotectedChildren,
     /// A deploy without a canary is accepted at once only for the users of its `ConfigMap`.
     StagedDeploys,
+    /// A `PublishRequest` cannot delete a key that its namespace has never had.
+    UnknownDeletions,
 }
 
 impl Feature {
@@ -182,6 +184,7 @@ impl Feature {
             | Self::DeployFloors
             | Self::UnprotectedChildren
             | Self::StagedDeploys => 8,
+            Self::UnknownDeletions => 9,
         }
     }
 

@@ -188,6 +188,9 @@ pub enum Rejection {
     /// No such key, or it is deleted.
     #[error("{namespace} has no key {key}")]
     KeyNotFound { namespace: NamespacePath, key: ConfigKey },
+    /// A request deletes a key that its namespace only inherits.
+    #[error("{key} is inherited from {ancestor}; delete it there, or override it with a value here")]
+    KeyInherited { key: ConfigKey, ancestor: NamespacePath },
     /// The version never existed, or retention has dropped it.
     #[error("{key} has no retained version {version}")]
     VersionNotFound { key: ConfigKey, version: u64 },

@@ -3,7 +3,7 @@
 use confman_core::audit::AuditAction;
 use confman_core::config_set::request_name;
 use confman_core::proposal::{Command, SubmitRequest};
-use confman_core::publish_request::{RequestSpec, RequestState};
+use confman_core::publish_request::{Operation, RequestSpec, RequestState};
 use confman_testing::builders::{KEY, request_id, seconds, sign, spec, subject, workflow};
 use confman_testing::world::World;
 
@@ -137,4 +137,17 @@ fn edits_of_config_set_are_revisions_until_one_is_published() {
     );
     world.approve("bob", "e2").expect("an approval");
     assert_eq!(edit(&mut world, "e3", "3"), None);
+}
+
+#[test]
+fn config_set_may_prune_a_key_that_its_cluster_never_had() {
+    let mut world = world(1);
+    let mut spec = spec("payments", "lost", "1");
+    (spec.operation, spec.value) = (Operation::Delete, None);
+    let mut command = world.submission("ada", "e1", spec);
+    let mut statement = command.requester.statement;
+    statement.name = request_name("shop", &statement.nonce);
+    command.requester = sign(statement, KEY);
+    world.apply(Command::SubmitRequest(command)).expect("a submission");
+    assert_eq!(world.request("e1").expect("a request").state, RequestState::Published);
 }

@@ -471,6 +471,9 @@ impl<'a> Step<'a> {
         if let Some(version) = self.number("back") {
             (desired.operation, desired.value, desired.to_version) = (Operation::Rollback, None, Some(version));
         }
+        if self.has("delete") {
+            (desired.operation, desired.value) = (Operation::Delete, None);
+        }
         desired.terms = self.terms();
         desired.on_behalf_of = self.list("for").into_iter().map(str::to_owned).collect();
         let mut statement = world.requester_statement(self.who, self.target, &desired);

@@ -12,9 +12,10 @@ use crate::apply::workflow::revision::ConfigSetName;
 use crate::apply::workflow::spec::check_spec;
 use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
+use crate::namespace::{inheritance_chain, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::SubmitRequest;
-use crate::publish_request::{PublishRequest, RequestObject, RequestSpec, spec_digest};
+use crate::publish_request::{Operation, PublishRequest, RequestObject, RequestSpec, RequestState, spec_digest};
 use crate::state::{Change, StateView};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequest) -> ApplyResult<StateUpdate, V> {
@@ -24,10 +25,42 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
     }
     check_stamp(context, command)?;
     let caller = context.stamped_caller(&command.requester.statement.user, &command.requester.key_id)?;
-    apply_as(context, command, &caller)
+    let update = apply_as(context, command, &caller)?;
+    // A `ConfigSet` describes a state, so a key that it prunes may be missing, as after a restore.
+    let is_config_set = ConfigSetName::of_submission(context, &command.requester.statement).is_some();
+    if context.has(Feature::UnknownDeletions)
+        && !is_config_set
+        && let Outcome::Request(request) = &update.outcome
+    {
+        check_deleted_keys_existed(context, request)?;
+    }
+    Ok(update)
 }
 
-/// Applies the command once its stamp has identified `caller`.
+/// Rejects the deletion of a key that the namespace has never had, which would count as done without any effect.
+///
+/// A request for later may delete a key that comes meanwhile. One that was applied before publishes nothing anyway.
+fn check_deleted_keys_existed<V: StateView>(context: &Context<'_, V>, request: &PublishRequest) -> ApplyResult<(), V> {
+    let is_for_later = request.is_standby() || request.terms.publish_at.is_some();
+    let mut deletions = request.changes().filter(|change| change.operation == Operation::Delete);
+    let unknown = deletions.find(|change| change.base_version == 0);
+    let Some(change) = unknown.filter(|_| !is_for_later && request.state != RequestState::Superseded) else {
+        return Ok(());
+    };
+
+    let (namespace, key) = (request.namespace.clone(), change.key.clone());
+    let lineage = context.lineage(&namespace)?;
+    for ancestor in inheritance_chain(iter_lineage(&lineage)).skip(1) {
+        if context.live_head(&ancestor.path, &key)?.is_some() {
+            let ancestor = ancestor.path.clone();
+            return Err(Rejection::KeyInherited { key, ancestor }.into());
+        }
+    }
+    Err(Rejection::KeyNotFound { namespace, key }.into())
+}
+
+/// Applies the command once its stamp has identified `caller`. Offline validation, which lacks the history of keys, starts
+/// here.
 pub(crate) fn apply_as<V: StateView>(
     context: &Context<'_, V>,
     command: &SubmitRequest,
