@@ -17,6 +17,7 @@ mod config_set;
 mod confman_cluster;
 mod deletion;
 mod deploy_copies;
+mod emptied;
 mod expiring_map;
 mod governance;
 mod key_ring;

@@ -25,8 +25,8 @@ use tokio_util::sync::CancellationToken;
 use super::review::{AdmissionRequest, AdmissionResult, AdmissionReview, Denial, Mutation, response_json};
 use super::state::Admission;
 use super::{
-    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, deletion, login, marks, pod,
-    publish_request, refusals, stored,
+    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, deletion, emptied, login, marks,
+    pod, publish_request, refusals, stored,
 };
 use crate::signing_api::{self, SignRequest};
 
@@ -270,13 +270,22 @@ async fn handle_review(
     if let Some(result) = Box::pin(dispatch_team_object(&admission, &request)).await {
         return json_response(&respond_failing_open(&request, result));
     }
+    let (repaired, repairs, mut extra_warnings) = match emptied::repair(&request) {
+        Some(repaired) => (Some(repaired.object), repaired.patch, repaired.warnings),
+        None => Default::default(),
+    };
+    let request = AdmissionRequest {
+        object: repaired.as_deref().or(request.object),
+        ..request
+    };
     let timed_result = tokio::time::timeout(HANDLER_TIMEOUT, dispatch(&admission, &request)).await;
     let result = timed_result.unwrap_or_else(|_| Err(timeout_denial()));
+    let result = result.map(|patch| repairs.into_iter().chain(patch).collect());
     admission.metrics.record_review(&result, started.elapsed());
     if let Err(denial) = &result {
         denial.log(&request);
     }
-    let mut extra_warnings = config_set::edit_warnings(&request);
+    extra_warnings.extend(config_set::edit_warnings(&request));
     extra_warnings.extend(confman_cluster::root_admins_warning(&request));
     extra_warnings.extend(confman_cluster::restore_warning(&request));
     extra_warnings.extend(confman_cluster::certificates_warning(&request));
