@@ -24,6 +24,7 @@ use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::conditions;
+use crate::objects::json_patch::FIELD_MANAGER;
 use crate::output::print_notice;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::request::outcome::{TimeoutArgs, WaitStep, watch_until};
@@ -130,7 +131,12 @@ async fn set_in_object(
     let fields = wanted.map(|it| json!({"from": null, "until": it.until, "reason": it.reason}));
     let patch = Patch::Merge(json!({"spec": {"freeze": fields}}));
     let api = connection.api::<ConfigNamespace>();
-    let written = api.patch(name, &PatchParams::default(), &patch).await;
+    // Under the default manager, Flux's next sync would ask the admins to lift the freeze.
+    let params = PatchParams {
+        field_manager: Some(FIELD_MANAGER.to_owned()),
+        ..PatchParams::default()
+    };
+    let written = api.patch(name, &params, &patch).await;
     let written = written.map_err(|error| kube_failure(&format!("change the freeze of {name}"), &error))?;
     if is_applied_by_gitops(&written) {
         print_notice(&format!(
