@@ -3183,6 +3183,9 @@ spec:
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.conditions[?(@.type=="Pruned")].message
+      name: Note
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -3356,7 +3359,7 @@ spec:
                 maxItems: 16
                 type: array
               prune:
-                description: 'Also request the deletion of keys that this object has published and no longer lists. Default: false.'
+                description: 'Also request the deletion of keys that this object has listed and no longer lists. Default: false, which leaves them live.'
                 type: boolean
               publishAt:
                 description: |-
@@ -3413,7 +3416,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: `Ready` (the live values equal the spec, apart from temporary ones; or the edit is on standby or has
-                  expired), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
+                  expired), `Approved`, `Drifted`, `Conflict`, `Pruned` (`False` while a dropped key stays live), `Reconciling`,
                   `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
                   `Succeeded` is `True` once the spec is approved, live and delivered, `False` if that has failed, and else `Unknown`.
                 items:
@@ -3535,10 +3538,14 @@ spec:
                 nullable: true
                 type: string
               publishedKeys:
-                description: The live keys that this object has published. Only these are pruned.
+                description: The live keys that this object has published, or has listed with their live value. Only these are pruned.
                 items:
                   type: string
                 type: array
+              publishedPath:
+                description: Path of the config namespace that was seen to have `publishedEdit`.
+                nullable: true
+                type: string
               pullRequests:
                 description: The merged pull requests that made the last edit, oldest first. Copied from the edit's request.
                 items:

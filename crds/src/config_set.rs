@@ -35,7 +35,8 @@ with_terms! {
         printcolumn = r#"{"name":"Request","type":"string","jsonPath":".status.request"}"#,
         printcolumn = r#"{"name":"Edited by","type":"string","jsonPath":".spec.edit.requestedBy.username","priority":1}"#,
         printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
-        printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
+        printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#,
+        printcolumn = r#"{"name":"Note","type":"string","jsonPath":".status.conditions[?(@.type==\"Pruned\")].message"}"#
     )]
     #[serde(rename_all = "camelCase")]
     #[schemars(extend("x-kubernetes-validations" = [
@@ -69,7 +70,7 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
         pub on_behalf_of: Vec<String>,
-        /// Also request the deletion of keys that this object has published and no longer lists. Default: false.
+        /// Also request the deletion of keys that this object has listed and no longer lists. Default: false, which leaves them live.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub prune: bool,
     }
@@ -112,7 +113,7 @@ pub struct ConfigSetStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// Conditions: `Ready` (the live values equal the spec, apart from temporary ones; or the edit is on standby or has
-    /// expired), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
+    /// expired), `Approved`, `Drifted`, `Conflict`, `Pruned` (`False` while a dropped key stays live), `Reconciling`,
     /// `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
     /// `Succeeded` is `True` once the spec is approved, live and delivered, `False` if that has failed, and else `Unknown`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -138,7 +139,10 @@ pub struct ConfigSetStatus {
     /// ID of the last cluster that was seen to have `publishedEdit`. A restored cluster has another.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_cluster_id: Option<String>,
-    /// The live keys that this object has published. Only these are pruned.
+    /// Path of the config namespace that was seen to have `publishedEdit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub published_path: Option<String>,
+    /// The live keys that this object has published, or has listed with their live value. Only these are pruned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub published_keys: Vec<String>,
     /// The keys whose live value was changed outside this `ConfigSet`.

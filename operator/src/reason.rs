@@ -8,7 +8,7 @@ pub(crate) enum Reason {
     // Reasons shared by several kinds of object.
     AdmissionNotEnforced, AdmissionUnavailable, AlreadyPublished, ChangedElsewhere, ClusterMissing, ClusterNotReady,
     ClusterUnavailable, ClusterVersionTooOld, Forbidden, Frozen, InvalidSpec, InvalidStamp, NameTaken, NamespaceMissing,
-    NamespaceNotReady, NotStamped, Outdated, Published, Rejected, Superseded, WaitingForReviews, Withdrawn,
+    NamespaceNotReady, NotStamped, Outdated, PathChanged, Published, Rejected, Superseded, WaitingForReviews, Withdrawn,
     // Reasons of a `ConfmanCluster`.
     Adopting, ApiKeysSecretMissing, AsInstalled, AuthorityMismatch, AuthorityMissing, Bootstrapping, CertManagerMissing,
     CertificatePending, CertificateSecretMissing, DamagedSecret, Deleting, EncryptionKeySecretMissing,
@@ -35,7 +35,7 @@ pub(crate) enum Reason {
     RolloutBlocked, RolloutFailed, Replaced, Undone,
     // Rejections by the nodes that the operator acts on.
     NewerClusterVersion, NotDelegated, RolloutRefused, StaleGovernanceStamp, StampKeyExpired, UnknownStampKey,
-    ValidationFailed, PlainSecretInObject, LooseningNeedsApproval,
+    ValidationFailed, PlainSecretInObject, LooseningNeedsApproval, KeyNotFound, KeyInherited,
     /// An unknown code, from a node or a stored status. Only parsing creates this variant, so it never duplicates a
     /// named one.
     #[strum(default)]

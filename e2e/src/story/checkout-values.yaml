@@ -10,5 +10,6 @@ spec:
   reason: More workers for the sale
   undoWindow: 1h
   autoUndo: true
+  prune: true
   values:
     WORKERS: 500

@@ -13,6 +13,19 @@ pub(crate) mod api_key {
 pub(crate) mod apply {
     pub use crate::apply::{Transition as Applied, check_review_permission as decision_refusal};
 }
+pub(crate) mod config_set {
+    use crate::config_set::EditError;
+    use crate::ids::Timestamp;
+    use crate::publish_request::Terms;
+
+    pub fn expired_schedule(_stored: Terms, new: Terms, now: Timestamp) -> Option<Timestamp> {
+        new.past_schedule(now)
+    }
+
+    pub fn request_terms(_stored: Option<Terms>, new: Terms, now: Timestamp) -> Result<Terms, EditError> {
+        Ok(new.without_past_schedule(now))
+    }
+}
 pub(crate) mod digest {
     pub use crate::digest::KeyChangeContent as Content;
     pub use crate::{

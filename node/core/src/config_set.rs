@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use crate::compat::config_set::*;
 use crate::ids::{ConfigKey, Timestamp};
 use crate::publish_request::{RequestSpec, Terms};
 use crate::setting_name::{to_shown, to_stored};
@@ -94,6 +95,7 @@ pub struct NewEdit {
 
 #[derive(Clone, Copy, Debug)]
 pub enum EditError {
+    /// No longer returned: a `ConfigSet` may have a `publishAt` that has passed.
     PastSchedule(Timestamp),
     TooManyKeys(usize),
     TooManyContributors(usize),
@@ -188,7 +190,7 @@ pub fn classify_write(
         .filter(|name| *name != username)
         .collect();
     let edit = NewEdit {
-        terms: request_terms(stored.and_then(|stored| stored.terms), new.terms, now)?,
+        terms: new.terms.without_past_schedule(now),
         deletes,
         reason: request_reason(stored, new),
         contributors: others.into_iter().cloned().collect(),
@@ -248,20 +250,6 @@ pub fn keys_to_prune<'a>(prune: bool, published: &[String], listed: impl Iterato
         .filter(|key| !listed.contains(key.as_str()))
         .cloned()
         .collect()
-}
-
-/// Returns `publishAt` if it has passed and is left over from an earlier write. Edits ignore such a time.
-pub fn expired_schedule(stored: Terms, new: Terms, now: Timestamp) -> Option<Timestamp> {
-    new.past_schedule(now).filter(|at| stored.publish_at == Some(*at))
-}
-
-/// Returns the terms of a request created at `now`.
-pub fn request_terms(stored: Option<Terms>, mut new: Terms, now: Timestamp) -> Result<Terms, EditError> {
-    if stored.is_some_and(|stored| expired_schedule(stored, new, now).is_some()) {
-        new.publish_at = None;
-    }
-    new.past_schedule(now)
-        .map_or(Ok(new), |at| Err(EditError::PastSchedule(at)))
 }
 
 /// Returns the drifted keys that an edit would reset although it does not touch their values.

@@ -1,11 +1,13 @@
 //! Admission for `ConfigSet`: stamps each edit as the `PublishRequest` that it will become, and lets only the request
 //! for the latest edit proceed.
 
-use confman_api::config_set::{NewEdit, WriteKind, request_name};
+use confman_api::config_set::{NewEdit, WriteKind, keys_to_prune, request_name};
+use confman_api::ids::ConfigKey;
 use confman_api::setting_name::show_keys;
 use confman_api::stamp::RequesterStatement;
 use confman_crds::{ConfigSet, ConfigSetEdit, PublishRequestSpec};
-use confman_translate::config_set::{self, WriteEffect};
+use confman_translate::config_set;
+use confman_translate::text::truncate;
 use confman_translate::{self as translate};
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -18,6 +20,8 @@ use super::signer;
 use super::state::Admission;
 
 const EDIT_POINTER: &str = "/spec/edit";
+/// The API server may cut a warning after 256 characters, and the advice comes last.
+const MAX_KEY_LIST_BYTES: usize = 160;
 
 fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(Option<ConfigSet>, ConfigSet), Denial> {
     let raw = require_object(request.object)?;
@@ -79,31 +83,47 @@ async fn stamp_edit(
     })
 }
 
-/// Returns warnings if an edit will overwrite drifted keys, or if its `publishAt` has already passed.
+/// Warns if an edit overwrites drifted keys, leaves a dropped key live, or has a `publishAt` that has passed.
 pub(super) fn edit_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     if request.resource.resource != "configsets" {
         return Vec::new();
     }
-    let (Ok((Some(stored), new)), now) = (parse_old_and_new(request), signer::now()) else {
+    let (Ok((stored, new)), now) = (parse_old_and_new(request), signer::now()) else {
         return Vec::new();
     };
-    let drifted = config_set::overwritten_keys(&stored, &new.spec);
-    let drifted = (!drifted.is_empty()).then(|| {
-        format!(
-            "these keys were changed from elsewhere, and this edit requests their values in the spec: {}",
-            show_keys(drifted.join(", "))
-        )
-    });
-    let expired = config_set::expired_schedule(&stored, &new.spec, now).map(|at| {
+    let mut warnings = Vec::new();
+    if let Some(stored) = &stored {
+        warnings.extend(overwrite_warning(stored, &new));
+        warnings.extend(not_pruned_warning(stored, &new));
+    }
+    warnings.extend(config_set::past_schedule(&new.spec, now).map(|at| {
         format!(
             "spec.publishAt: {at} has passed, so this edit is published on approval; set a later time, or remove it"
         )
-    });
+    }));
     let is_edit = || {
-        let written = config_set::classify_write(Some(&stored), &new, &request.user_info.username, now);
-        matches!(written, Ok(WriteEffect::Edit(_)))
+        let written = config_set::find_write_kind(stored.as_ref(), &new, &request.user_info.username, now);
+        matches!(written, Ok(WriteKind::Edit(_) | WriteKind::Empty))
     };
-    drifted.into_iter().chain(expired).filter(|_| is_edit()).collect()
+    if warnings.is_empty() || !is_edit() {
+        return Vec::new();
+    }
+    warnings
+}
+
+fn overwrite_warning(stored: &ConfigSet, new: &ConfigSet) -> Option<String> {
+    let keys = show_keys(config_set::overwritten_keys(stored, &new.spec).join(", "));
+    (!keys.is_empty()).then(|| {
+        format!("these keys were changed from elsewhere, and this edit requests their values in the spec: {keys}")
+    })
+}
+
+fn not_pruned_warning(stored: &ConfigSet, new: &ConfigSet) -> Option<String> {
+    let published = &stored.status.as_ref().filter(|_| !new.spec.prune)?.published_keys;
+    let values = config_set::desired_values(&new.spec).ok()?;
+    let dropped = keys_to_prune(true, published, values.keys().map(ConfigKey::as_str));
+    let keys = truncate(&show_keys(dropped.join(", ")), MAX_KEY_LIST_BYTES);
+    (!keys.is_empty()).then(|| config_set::not_pruned_message(&keys))
 }
 
 /// Denies a request that belongs to a `ConfigSet` unless it exactly matches the latest stored edit. The operator

@@ -56,6 +56,11 @@ pub async fn run(
             set.targets_namespace(namespace.metadata.namespace.as_ref(), &namespace.name_any())
                 && (set.status.is_delivering
                     || is_crash_looping
+                    || set
+                        .status
+                        .published_path
+                        .iter()
+                        .any(|path| *path != namespace.spec.path)
                     || backoffs.retry_count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
@@ -128,7 +133,8 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     }
     // The advice depends on the held `ConfigMap`s, and a set in backoff follows the changes of its `ConfigNamespace`.
     let is_held = observed.recovery.command.is_some() && matches!(plan.edit_state, EditState::Drifted(_));
-    let is_waiting = is_unconfirmed || is_held;
+    // The event of a rival's deletion, as in a rename, can come before the cache has dropped it.
+    let is_waiting = is_unconfirmed || is_held || conditions::is_true(&new.conditions, "Conflict");
     Ok((!is_waiting).then_some(poll.unwrap_or(RESYNC_INTERVAL)))
 }
 

@@ -188,7 +188,7 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
     };
     // On an error, fall through to a full reconcile, which reports it.
     let view = connection.client.get_publish_request(&id).await.ok().flatten();
-    let view = view.filter(|view| synced.matches_view(uid, view))?;
+    let view = view.filter(|view| view.namespace == connection.path && synced.matches_view(uid, view))?;
     let delay = requeue::next_delay(&view, jiff::Timestamp::now());
     Some(requeue_or_evict(delay, uid, context))
 }
@@ -234,7 +234,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let delay = result.obstacle().map(|_| requeue::OBSTACLE_INTERVAL).or(delay);
     let requeue = match plan {
         Plan::Wait(..) => Requeue::Backoff,
-        Plan::Deleting | Plan::Stall(..) | Plan::Submit(_) | Plan::Relay(_) => {
+        Plan::Deleting | Plan::Stall(..) | Plan::Submit(_) | Plan::Close | Plan::Relay(_) => {
             Requeue::Scheduled(requeue_or_evict(delay, &uid, context))
         }
     };

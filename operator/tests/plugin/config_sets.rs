@@ -105,7 +105,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     assert_shows(&refused, 0, &["An editor can submit it instead", "resubmit guess"]);
     sets.must_delete("guess").await;
     let adopted = fixture.apply("ada", "values: {adopted: 1}", "Published").await;
-    assert!(adopted.published_keys.is_empty());
+    assert_eq!(adopted.published_keys, ["adopted"]);
 
     // A newer edit withdraws the request, and the earlier author still cannot approve.
     let bobs = fixture
@@ -119,7 +119,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     let again = fixture.apply("bob", &format!("{good}, reason: again"), WAITING).await;
     assert_eq!(again.request, Some(adas));
     let published = fixture.publish(&["+\"db-1\"", "+5432"]).await;
-    assert_eq!(published.published_keys, ["host", "port"]);
+    assert_eq!(published.published_keys, ["adopted", "host", "port"]);
 
     fixture
         .apply("ada", "values: {adopted: 1, host: bad, port: 5432}", WAITING)
@@ -143,7 +143,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     .await;
 
     fixture.apply("ada", "values: {host: db-1}, prune: true", WAITING).await;
-    fixture.publish(&["/port"]).await;
+    fixture.publish(&["/adopted", "/port"]).await;
     assert_shows(&fixture.run("kubectl confman get payments/port"), 4, &[]);
 
     fixture.write_manifest("rival", "values: {host: db-1}");
@@ -156,7 +156,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     assert_shows(&fixture.run("kubectl confman resubmit app"), 0, &["0 of 1 approvals"]);
     fixture.publish(&["/other"]).await;
     assert_shows(&fixture.run("kubectl delete configset app rival"), 0, &[]);
-    assert_shows(&fixture.run("kubectl confman get payments"), 0, &["adopted", "db-1"]);
+    assert_shows(&fixture.run("kubectl confman get payments"), 0, &["other", "db-1"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

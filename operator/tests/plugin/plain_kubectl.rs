@@ -1,5 +1,7 @@
 //! What people see and do with kubectl itself. ada, bob, cleo and dan have only the chart's `ClusterRole`s.
 
+mod readiness;
+
 use std::collections::BTreeSet;
 
 use confman_operator_testing::api::assert_contains;

@@ -397,3 +397,26 @@ fn change_needs_no_review_with_an_owner_or_without_approvers() {
         assert!(!screen.contains("fewer than two"), "{screen}");
     }
 }
+
+#[test]
+fn dropped_key_and_past_schedule_of_a_set_are_warnings() {
+    let checkout = Checkout::new();
+    let write = |name: &str, mut spec: Value| {
+        spec["namespaceRef"] = json!({"name": "shop"});
+        checkout.write(name, shop(&json!({})) + &object("ConfigSet", "shop", &spec));
+    };
+    write("base.yaml", json!({"values": {"rate": 1, "debug": true}}));
+    write("kept.yaml", json!({"values": {"rate": 1}}));
+    checkout.check(
+        "-f kept.yaml --base base.yaml",
+        0,
+        &["not in the spec: debug. Set spec.prune"],
+    );
+    let past = "2020-01-01T00:00:00Z";
+    write(
+        "pruned.yaml",
+        json!({"values": {"rate": 1}, "prune": true, "publishAt": past}),
+    );
+    let screen = checkout.check("-f pruned.yaml --base base.yaml", 0, &["is in the past"]);
+    assert!(!screen.contains("Set spec.prune"), "{screen}");
+}

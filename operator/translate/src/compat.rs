@@ -19,6 +19,12 @@ pub(crate) mod config_set {
         implied_request_spec as pending, overwritten_keys as overwritten, request_digest as digest_of,
     };
     pub use confman_api::config_set::request_name;
+    use confman_api::ids::Timestamp;
+    use confman_crds::{ConfigSet, ConfigSetSpec};
+
+    pub fn expired_schedule(_stored: &ConfigSet, spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
+        crate::config_set::past_schedule(spec, now)
+    }
 }
 pub(crate) mod root {
     pub use crate::{

@@ -162,10 +162,14 @@ fn to_stored_set(set: &ConfigSet) -> StoredConfigSet<'_> {
     }
 }
 
-/// Returns the `publishAt` of `spec` if it has passed and is unchanged from `stored`; see [`rules::expired_schedule`].
-/// `None` if the terms of either are invalid.
-pub fn expired_schedule(stored: &ConfigSet, spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
-    rules::expired_schedule(valid_terms(&stored.spec)?, valid_terms(spec)?, now)
+/// Returns the `publishAt` of `spec` if it has passed, so that an edit ignores it. `None` if the terms are invalid.
+pub fn past_schedule(spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
+    valid_terms(spec)?.past_schedule(now)
+}
+
+/// Tells the author of a set without `prune` that the `keys` which it no longer lists stay live.
+pub fn not_pruned_message(keys: &str) -> String {
+    format!("still live, but not in the spec: {keys}. Set spec.prune to true to request the deletion")
 }
 
 /// Returns the drifted keys that applying `spec` would reset, although it does not edit their values; see
@@ -216,8 +220,7 @@ pub fn find_write_kind(
 /// Returns the spec of the request that writing `spec` over `stored` would create, even if that write is not a new
 /// edit.
 pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
-    let stored_terms = stored.and_then(|stored| valid_terms(&stored.spec));
-    let terms = valid_terms(spec).and_then(|terms| rules::request_terms(stored_terms, terms, now).ok());
+    let terms = valid_terms(spec).map(|terms| terms.without_past_schedule(now));
     let (entries, published) = (
         sorted_entries(spec),
         stored.map(to_status).unwrap_or_default().published_keys,
@@ -427,11 +430,12 @@ mod tests {
     }
 
     #[test]
-    fn past_publish_at_is_rejected_unless_left_over() {
+    fn past_publish_at_is_ignored() {
         let spec = |a: i64| json!({"values": {"a": a, "b": "x"}, "publishAt": PAST});
         let mut stored = edited_by_ada(json!({"requestState": "PendingReview"}));
-        let refused = classify_write(Some(&stored), &set(spec(1), Value::Null), "bob", now());
-        assert_eq!(refused.expect_err("a past time").field, "spec.publishAt");
+        let created = classify_write(None, &set(spec(1), Value::Null), "bob", now());
+        assert!(matches!(created, Ok(WriteEffect::Edit(request)) if request.publish_at.is_none()));
+        assert_eq!(edit(&stored, spec(2)).expect("a revert").get("publishAt"), None);
         stored.spec.publish_at = Some(PAST.to_owned());
         stored.spec.edit.as_mut().expect("an edit").publish_at = Some(PAST.to_owned());
         // A sync keeps the request and its approvals.

@@ -7,6 +7,7 @@ use confman_api::deploy::{DEPLOYS_LABEL, DeployScope, DeployScopes};
 use confman_api::namespace::SOAK_LABEL;
 use confman_api::projection::{ProjectionFormat, formats_label};
 use confman_api::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL};
+use confman_api::setting_name::{FOLDER_SEPARATOR, to_stored};
 use confman_crds::{ConfigNamespaceSpec, DotenvDialect, Projection, ProjectionFormat as Format};
 
 use super::FieldError;
@@ -93,6 +94,16 @@ fn deploy_scope(projection: &Projection) -> Result<DeployScope, &'static str> {
         folder: projection.folder.clone(),
         files: projection.files.iter().cloned().collect(),
     })
+}
+
+/// Whether deploys write `key` through `projection`.
+pub fn is_deployed(projection: &Projection, key: &str) -> bool {
+    let (Some(folder), Some(true)) = (&projection.folder, projection.accept_deploys) else {
+        return false;
+    };
+    let (stored, prefix) = (to_stored(key), format!("{folder}/").replace('/', FOLDER_SEPARATOR));
+    let file = stored.strip_prefix(&prefix);
+    file.is_some_and(|file| projection.files.is_empty() || projection.files.iter().any(|listed| listed == file))
 }
 
 #[cfg(test)]

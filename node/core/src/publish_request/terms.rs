@@ -85,6 +85,16 @@ impl Terms {
         self.publish_at.filter(|at| *at <= now)
     }
 
+    /// The terms with which a `ConfigSet` requests its values at `now`. Its manifest outlasts its `publishAt`, and must
+    /// stay valid for a later edit, a revert or a rebuild.
+    #[must_use]
+    pub fn without_past_schedule(self, now: Timestamp) -> Self {
+        Self {
+            publish_at: self.publish_at.filter(|at| *at > now),
+            ..self
+        }
+    }
+
     /// Combines the `content` digest with these terms. Empty terms leave it unchanged.
     pub fn bind_to_digest(self, content: Digest) -> Digest {
         #[derive(Serialize)]

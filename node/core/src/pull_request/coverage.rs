@@ -242,11 +242,9 @@ impl Baseline {
         keys.filter(|key| !self.values.contains_key(*key) && !self.changes.contains_key(*key))
     }
 
-    /// Drops a `publishAt` that had passed at submission, as admission does with one that is left over.
+    /// Drops a `publishAt` that had passed at submission, as admission does.
     fn normalize(&self, mut terms: ManifestTerms) -> ManifestTerms {
-        if terms.request.past_schedule(self.submitted_at).is_some() {
-            terms.request.publish_at = None;
-        }
+        terms.request = terms.request.without_past_schedule(self.submitted_at);
         terms
     }
 }

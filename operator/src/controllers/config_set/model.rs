@@ -6,8 +6,9 @@ use std::sync::Arc;
 use confman_api::ids::ConfigKey;
 use confman_api::internal::RequestState;
 use confman_api::projection::CompareResponse;
-use confman_crds::{ConfigSet, ConfigSetStatus, PublishRequest, Terms};
+use confman_crds::{ConfigSet, ConfigSetStatus, Projection, PublishRequest, Terms};
 use confman_translate::FieldError;
+use confman_translate::projection::is_deployed;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use crate::reason::{Cause, Reason};
@@ -33,6 +34,11 @@ pub(super) struct Observed {
     pub(super) comparison: Result<CompareResponse, Cause>,
     /// Maps each key that another `ConfigSet` lists for the same namespace to the name of one such set.
     pub(super) keys_of_other_sets: BTreeMap<String, String>,
+    /// The path that the `ConfigNamespace` has now, if its cluster can be reached.
+    pub(super) path: Option<String>,
+    pub(super) projections: Vec<Projection>,
+    /// The keys that were published from elsewhere while `current_request` has been open.
+    pub(super) outdated_keys: Vec<ConfigKey>,
     pub(super) recovery: Recovery,
     pub(super) now: jiff::Timestamp,
 }
@@ -66,6 +72,21 @@ impl Observed {
         (last != self.recovery.cluster_id.as_ref()?).then_some(last)
     }
 
+    /// Returns the path that the last edit was published to, and the present one, if they differ.
+    pub(super) fn changed_path(&self) -> Option<(&String, &String)> {
+        let earlier = self.published_status()?.published_path.as_ref();
+        earlier.zip(self.path.as_ref()).filter(|(earlier, now)| earlier != now)
+    }
+
+    /// Whether the set has dropped `key`, which is still live and has not moved to another set or to deploys.
+    pub(super) fn is_left_live(&self, key: &str) -> bool {
+        let mut differing = self.comparison.iter().flat_map(|comparison| &comparison.differing);
+        !self.has_key(key)
+            && !self.keys_of_other_sets.contains_key(key)
+            && !self.projections.iter().any(|projection| is_deployed(projection, key))
+            && differing.any(|live| live.as_str() == key)
+    }
+
     pub(super) fn has_key(&self, key: &str) -> bool {
         let (keys, key) = (self.keys.as_ref().ok(), ConfigKey::parse(key).ok());
         keys.zip(key).is_some_and(|(keys, key)| keys.contains(&key))
@@ -94,6 +115,8 @@ pub(super) enum EditState {
     Drifted(Vec<String>),
     /// The edit was published in an earlier cluster, and this one lacks it for these keys.
     Lost(Vec<String>),
+    /// The edit was published to the first path, and the `ConfigNamespace` now has the second.
+    PathChanged(String, String),
     /// The edit would prune these keys, which another `ConfigSet` lists.
     PruneConflict(Vec<String>),
     /// The edit's request must be created.

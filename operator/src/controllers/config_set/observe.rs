@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::{ConfigKey, RequestId};
-use confman_api::internal::RequestState;
+use confman_api::internal::{PublishRequestView, RequestState};
 use confman_api::projection::{CompareRequest, CompareResponse};
 use confman_api::setting_name::to_stored;
 use confman_api::value::ConfigValue;
-use confman_crds::{ConfigSet, PublishRequest};
+use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
 use confman_translate::config_set;
 use kube::runtime::reflector::ObjectRef;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::model::{Observed, Recovery, changed_keys, is_published};
+use super::model::{Observed, Recovery, changed_keys, is_final, is_published};
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
@@ -64,8 +64,13 @@ pub(super) async fn observe(
     for other in siblings {
         keys_of_other_sets.extend(other.keys().map(|key| (to_stored(key).into_owned(), other.name_any())));
     }
+    let reference = ObjectRef::new(&set.spec.namespace_ref.name).within(&namespace);
+    let target = context.stores().namespaces.get(&reference);
     let mut observed = Observed {
-        recovery: observe_recovery(&set, connection.as_ref().ok(), context),
+        recovery: observe_recovery(target.as_deref(), connection.as_ref().ok()),
+        path: connection.as_ref().ok().map(|connection| connection.path.to_string()),
+        projections: target.map(|it| it.spec.projections.clone()).unwrap_or_default(),
+        outdated_keys: Vec::new(),
         keys: desired.map(|values| values.into_keys().collect()),
         set,
         desired_request,
@@ -76,22 +81,22 @@ pub(super) async fn observe(
         keys_of_other_sets,
         now: jiff::Timestamp::now(),
     };
-    if observed.earlier_cluster_id().is_some()
-        && observed.comparison.is_ok()
+    if observed.comparison.is_ok()
         && let (Ok(connection), Some(request)) = (&connection, &observed.current_request)
+        && (observed.earlier_cluster_id().is_some() || !is_final(request))
+        && let Some(view) = Box::pin(read_from_nodes(connection, request)).await?
     {
-        observed.recovery.has_published_request = Box::pin(is_published_in(connection, request)).await?;
+        observed.recovery.has_published_request = view.state == RequestState::Published;
+        observed.outdated_keys = outdated_keys(view);
     }
     Ok(Some((observed, connection.ok().map(|connection| connection.client))))
 }
 
-fn observe_recovery(set: &ConfigSet, connection: Option<&ClusterConnection>, context: &Context) -> Recovery {
-    let reference = ObjectRef::new(&set.spec.namespace_ref.name).within(&set.namespace().unwrap_or_default());
-    let target = context.stores().namespaces.get(&reference);
-    let status = target.as_ref().and_then(|target| target.status.as_ref());
+fn observe_recovery(target: Option<&ConfigNamespace>, connection: Option<&ClusterConnection>) -> Recovery {
+    let status = target.and_then(|target| target.status.as_ref());
     let is_held = status.is_some_and(|status| !status.held_config_maps.is_empty());
     let connected_id = connection.map(|connection| connection.cluster_id.clone());
-    let cluster = target.as_deref().map(ClusterNames::referred_to_by);
+    let cluster = target.map(ClusterNames::referred_to_by);
     Recovery {
         cluster_id: connected_id.or_else(|| status?.cluster_id.clone()),
         has_published_request: false,
@@ -99,13 +104,24 @@ fn observe_recovery(set: &ConfigSet, connection: Option<&ClusterConnection>, con
     }
 }
 
-/// Asks the nodes, because the status of `request` may still be that of an earlier cluster.
-async fn is_published_in(connection: &ClusterConnection, request: &PublishRequest) -> Result<bool, Error> {
+/// The status of `request` does not list its outdated keys, and may still be that of an earlier cluster.
+async fn read_from_nodes(
+    connection: &ClusterConnection,
+    request: &PublishRequest,
+) -> Result<Option<PublishRequestView>, Error> {
     let uid = request.uid().unwrap_or_default();
     let id = RequestId::parse(&uid).map_err(|_| Error::Incomplete("usable uid"))?;
     let found = connection.client.get_publish_request(&id).await;
-    let found = found.map_err(Error::node("read the request"))?;
-    Ok(found.is_some_and(|view| view.state == RequestState::Published))
+    found.map_err(Error::node("read the request"))
+}
+
+fn outdated_keys(view: PublishRequestView) -> Vec<ConfigKey> {
+    let Some(review) = view.review.filter(|_| !view.state.is_final()) else {
+        return Vec::new();
+    };
+    let has_newer_version = review.last_version.is_some_and(|last| last != view.base_version);
+    let single_key = view.key.filter(|_| has_newer_version);
+    review.outdated_keys.into_iter().chain(single_key).collect()
 }
 
 async fn get_request(

@@ -76,6 +76,8 @@ fn edit_state(observed: &Observed) -> EditState {
         EditState::Live
     } else if was_live && has_expired(observed) {
         EditState::Expired
+    } else if let Some((earlier, now)) = observed.changed_path() {
+        EditState::PathChanged(earlier.clone(), now.clone())
     } else if was_live && is_lost(observed, &differing) {
         EditState::Lost(differing)
     } else if was_live {
@@ -157,6 +159,9 @@ mod tests {
             earlier_requests: Vec::new(),
             comparison: Ok(serde_json::from_value(comparison).expect("a comparison")),
             keys_of_other_sets: BTreeMap::new(),
+            path: None,
+            projections: Vec::new(),
+            outdated_keys: Vec::new(),
             recovery: Recovery::default(),
             now: jiff::Timestamp::UNIX_EPOCH,
         }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use confman_api::ids::ConfigKey;
 use confman_api::internal::RequestState;
 use confman_crds::{ConfigSetStatus, PULL_REQUEST_VERIFIED, PublishRequest};
+use confman_translate::config_set::not_pruned_message;
 use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
@@ -55,7 +56,7 @@ pub(super) fn compute_status(
         next.pull_requests = evidence.map(|(pulls, _)| pulls.clone()).unwrap_or_default();
         verification =
             evidence.and_then(|(_, conditions)| pull_request_condition(conditions, request_status.is_some()));
-        next.published_keys = published_keys(observed, &old, published_before_withdrawal);
+        next.published_keys = published_keys(observed, edit_state, &old, published_before_withdrawal);
         // Keep a drifted key listed until it matches again, even after a new edit, so that the next request's
         // `reason` can list the drifted keys that it overwrites.
         let differing = observed.comparison.iter().flat_map(|comparison| &comparison.differing);
@@ -63,12 +64,18 @@ pub(super) fn compute_status(
             .map(ConfigKey::as_str)
             .filter(|_| !matches!(edit_state, EditState::Live | EditState::Expired))
             .collect();
-        next.drifted_keys.retain(|key| differing.contains(key.as_str()));
+        let outdated = observed.outdated_keys.iter().map(ToString::to_string);
+        let drifted: BTreeSet<_> = outdated.chain(next.drifted_keys).collect();
+        next.drifted_keys = drifted
+            .into_iter()
+            .filter(|key| differing.contains(key.as_str()))
+            .collect();
     }
     let is_lost = matches!(edit_state, EditState::Lost(_));
     if is_lost || matches!(edit_state, EditState::Live | EditState::Expired | EditState::Drifted(_)) {
         let earlier = observed.earlier_cluster_id().filter(|_| is_lost);
         next.published_cluster_id = earlier.or(observed.recovery.cluster_id.as_ref()).cloned();
+        next.published_path.clone_from(&observed.path);
         next.published_edit = set.spec.edit.as_ref().map(|edit| edit.requested_by.nonce.clone());
     }
     if let EditState::Drifted(keys) = edit_state {
@@ -76,21 +83,28 @@ pub(super) fn compute_status(
     }
     let mut desired = state_conditions(observed, edit_state, &next);
     desired.extend(conflict_condition(observed));
+    desired.extend(pruned_condition(observed, &next));
     desired.extend(verification);
     next.observed_generation = set.metadata.generation;
     next.conditions = conditions::merge(&old.conditions, &desired, set.metadata.generation, now);
     next
 }
 
-/// Returns `status.publishedKeys`: the keys that this set has published, as long as it lists them or they are still
-/// live and no other set lists them.
-fn published_keys(observed: &Observed, old: &ConfigSetStatus, published_before_withdrawal: Vec<String>) -> Vec<String> {
-    let mismatched = observed.comparison.iter().flat_map(|mismatched| &mismatched.differing);
-    let mismatched: BTreeSet<&str> = mismatched.map(ConfigKey::as_str).collect();
-    let is_retained = |key: &&String| {
-        observed.has_key(key) || (mismatched.contains(key.as_str()) && !observed.keys_of_other_sets.contains_key(*key))
-    };
+/// Returns `status.publishedKeys`: the keys whose live value has come from this set or matched it, as long as it lists
+/// them or has left them live.
+fn published_keys(
+    observed: &Observed,
+    edit_state: &EditState,
+    old: &ConfigSetStatus,
+    published_before_withdrawal: Vec<String>,
+) -> Vec<String> {
+    let is_retained = |key: &&String| observed.has_key(key) || observed.is_left_live(key);
     let mut keys: BTreeSet<String> = old.published_keys.iter().filter(is_retained).cloned().collect();
+    // A set that was renamed or recreated finds its values live already, and must still prune them.
+    if *edit_state == EditState::Live && !observed.is_temporary() {
+        let listed = observed.keys.iter().flatten().map(ToString::to_string);
+        keys.extend(listed.filter(|key| !observed.keys_of_other_sets.contains_key(key)));
+    }
     // Add the keys of each published request only once, so that a key that was deleted since does not reappear.
     let is_recorded = |request: &PublishRequest| {
         old.request == request.metadata.name && request_state::is_published(old.request_state.as_deref())
@@ -136,6 +150,13 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
                 "this edit would prune {keys}, which another ConfigSet lists. To continue without pruning, {resubmit_hint}"
             );
             Reason::PrunesClaimedKey.with(message).stalled()
+        }
+        (EditState::PathChanged(earlier, now), _) => {
+            let (name, command) = (&observed.set.spec.namespace_ref.name, resubmit_command(observed));
+            let message = format!(
+                "the values were published to {earlier}, and ConfigNamespace {name} now has the path {now}. To publish them there, run: {command}"
+            );
+            Reason::PathChanged.with(message).stalled()
         }
         (EditState::Lost(keys), _) => Reason::OfAnotherCluster
             .with(lost_message(observed, keys, status))
@@ -304,6 +325,17 @@ fn conflict_condition(observed: &Observed) -> Option<ConditionSpec> {
     Some(Reason::KeyClaimedTwice.with(message).condition("Conflict", "True"))
 }
 
+/// Names the dropped keys that a set without `prune` leaves live.
+fn pruned_condition(observed: &Observed, status: &ConfigSetStatus) -> Option<ConditionSpec> {
+    let published = status.published_keys.iter().filter(|_| !observed.set.spec.prune);
+    let keys = format_key_list(published.filter(|key| observed.is_left_live(key)).cloned());
+    (!keys.is_empty()).then(|| {
+        Reason::NotPruned
+            .with(not_pruned_message(&keys))
+            .condition("Pruned", "False")
+    })
+}
+
 fn format_key_list(mut keys: impl Iterator<Item = String>) -> String {
     let first: Vec<_> = keys.by_ref().take(MAX_KEYS_IN_MESSAGE).collect();
     match keys.count() {
@@ -351,6 +383,9 @@ mod tests {
             earlier_requests: Vec::new(),
             comparison: Err(Reason::ClusterUnavailable.with("")),
             keys_of_other_sets: BTreeMap::new(),
+            path: None,
+            projections: Vec::new(),
+            outdated_keys: Vec::new(),
             recovery: Recovery::default(),
             now: jiff::Timestamp::UNIX_EPOCH,
         };

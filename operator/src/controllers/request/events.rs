@@ -11,6 +11,7 @@ use confman_translate::terms::UNDONE;
 
 use super::status::NOT_LIVE_MESSAGE;
 use crate::controllers::delivery::EXPIRED_IN_QUEUE_MESSAGE;
+use crate::reason::Reason;
 use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
@@ -48,7 +49,7 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
     let version = status.published_version.unwrap_or(0);
     let is_approval = |step: &RecordedStep| step.step.parse() == Ok(StepKind::Approved);
     let is_approved = status.recorded.iter().any(is_approval) || !status.pull_requests.is_empty();
-    let is_ready = conditions::is_true(&status.conditions, "Ready");
+    let is_already_applied = status.conditions.iter().any(|it| it.reason == Reason::AlreadyApplied);
     let earlier_submission = status.recorded.first().filter(|first| first.index < index);
     let unreviewed_submission = earlier_submission.filter(|_| status.required_approvals == Some(0));
     let (reason, note) = match kind.parse().ok() {
@@ -71,7 +72,7 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
             ),
             count => ("Published", format!("{count} keys published by {actor}")),
         },
-        Some(StepKind::Superseded) if status.base_versions.is_some() && is_ready => (
+        Some(StepKind::Superseded) if status.base_versions.is_some() && is_already_applied => (
             "AlreadyApplied",
             format!("{actor} resubmitted a change set that was published: {NOT_LIVE_MESSAGE}"),
         ),

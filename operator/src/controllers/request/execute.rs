@@ -2,7 +2,7 @@
 //! they can be retried.
 
 use confman_api::client::{ClientError, OperatorClient};
-use confman_api::internal::{Rejection, WithdrawCause};
+use confman_api::internal::{Rejection, WithdrawCause, WithdrawRequest};
 use confman_api::setting_name::to_shown;
 use confman_crds::Violation;
 use confman_translate::text::truncate;
@@ -50,6 +50,14 @@ pub(super) async fn execute(
                 CommandResult::Accepted(()) => is_changed = true,
                 CommandResult::Refused(reason, message) => result.rejection = Some(Cause::from_code(&reason, message)),
             }
+        }
+        Plan::Close => {
+            let command = WithdrawRequest {
+                request_id: observed.id.clone(),
+                cause: WithdrawCause::ObjectDeleted,
+            };
+            let outcome = record_response(client.withdraw(&command).await, "withdraw the request", &mut result)?;
+            is_changed = outcome == CommandResult::Accepted(());
         }
         Plan::Relay(actions) => {
             for action in actions {

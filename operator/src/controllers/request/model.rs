@@ -1,6 +1,6 @@
 //! Types that the request controller's steps share: the observed state, the plan and its result.
 
-use confman_api::ids::RequestId;
+use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::internal::{PublishRequestView, ReviewRequest, SubmitRequest, WithdrawRequest};
 use confman_api::warning::Warning;
 use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
@@ -16,10 +16,19 @@ pub(crate) struct Observed {
     pub id: RequestId,
     /// The cluster's view of the request, or why it is unavailable.
     pub view: RequestLookup,
+    /// The path that the `ConfigNamespace` has now, if its cluster can be reached.
+    pub path: Option<NamespacePath>,
     /// The config namespace's `status.revision`. A cached review result is valid only while this is unchanged.
     pub namespace_revision: Option<i64>,
     /// The cached results of reviews that were already relayed.
     pub cached_results: CachedResults,
+}
+
+impl Observed {
+    /// Returns the path of the `ConfigNamespace` if that was recreated for another path than the one of `view`.
+    pub(super) fn changed_path(&self, view: &PublishRequestView) -> Option<&NamespacePath> {
+        self.path.as_ref().filter(|path| **path != view.namespace)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -42,6 +51,8 @@ pub(crate) enum Plan {
     Stall(Cause),
     /// Submit the request, which the cluster does not have yet.
     Submit(Box<SubmitRequest>),
+    /// Withdraw the open request, which would publish to a path that its `ConfigNamespace` no longer has.
+    Close,
     /// Handle each review that the cluster has not recorded.
     Relay(Vec<ReviewAction>),
 }

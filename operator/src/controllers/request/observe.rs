@@ -48,6 +48,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
         None => connection,
     };
     let namespace_revision = connection.as_ref().ok().and_then(|connection| connection.revision);
+    let path = connection.as_ref().ok().map(|connection| connection.path.clone());
     let (view, client) = match connection {
         Err(cause) => (RequestLookup::Unavailable(cause), None),
         Ok(ClusterConnection { client, cluster_id, .. }) => {
@@ -68,6 +69,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
         object,
         id,
         view,
+        path,
         namespace_revision,
         cached_results: context.result_cache().for_object(&uid),
     };

@@ -12,7 +12,8 @@ use kube::{Resource as _, ResourceExt as _};
 use super::model::{Observed, Plan, RequestLookup, ReviewAction};
 use crate::node_client::command_result::CommandResult;
 use crate::node_client::result_cache::{is_stamped_after, review_cache_key, sort_for_relay, to_refused_review};
-use crate::reason::Reason;
+use crate::reason::{Cause, Reason};
+use crate::runtime::conditions;
 
 pub(super) fn plan(observed: &Observed) -> Plan {
     if observed.object.meta().deletion_timestamp.is_some() {
@@ -21,6 +22,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     match &observed.view {
         RequestLookup::Unavailable(cause) => Plan::Wait(cause.clone()),
         RequestLookup::NotSubmitted | RequestLookup::Lost => plan_submission(observed),
+        RequestLookup::Found(view) if !view.state.is_final() && observed.changed_path(view).is_some() => Plan::Close,
         RequestLookup::Found(view) => Plan::Relay(plan_reviews(observed, view)),
     }
 }
@@ -33,6 +35,13 @@ fn plan_submission(observed: &Observed) -> Plan {
                        service runs, then make the request again under another name";
         return Plan::Stall(Reason::NotStamped.with(message));
     };
+    // The deletion was meant for what existed then, so it must not wait for the key to be created.
+    let conditions = object.status.as_ref().map_or(&[][..], |status| &status.conditions);
+    if let Some(refused) = conditions::find(conditions, "Stalled", "True")
+        && (refused.reason == Reason::KeyNotFound || refused.reason == Reason::KeyInherited)
+    {
+        return Plan::Stall(Cause::from_code(&refused.reason, &refused.message));
+    }
     let namespace = object.namespace().unwrap_or_default();
     let spec = match translate::request_spec(&object.spec) {
         Ok(spec) => spec,

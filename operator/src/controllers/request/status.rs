@@ -18,7 +18,7 @@ use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
 use crate::rollout_phase::saturating_i64;
-use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::caches::request_summary::{RequestSummary, is_tracked};
 use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
@@ -44,7 +44,7 @@ pub(super) fn compute_status(
     let old = observed.object.status.clone().unwrap_or_default();
     let mut next = old.clone();
     let desired = match (plan, &result.request, &result.rejection) {
-        (Plan::Deleting, _, _) | (Plan::Submit(_) | Plan::Relay(_), None, None) => return None,
+        (Plan::Deleting, _, _) | (Plan::Submit(_) | Plan::Close | Plan::Relay(_), None, None) => return None,
         (Plan::Wait(Cause { reason, message }), _, _) if *reason == Reason::NamespaceMissing && is_open(&old) => {
             let message = format!(
                 "{message}, so it cannot be reviewed here: delete this request, and submit it again where the key is now"
@@ -62,14 +62,16 @@ pub(super) fn compute_status(
             .with(plain_secret_message(observed, &cause.message))
             .stalled(),
         (Plan::Submit(_), None, Some(_)) if let Some(obstacle) = result.obstacle() => obstacle.stalled(),
-        (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
-        (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
+        (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Close | Plan::Relay(_), None, Some(cause)) => {
+            cause.stalled()
+        }
+        (Plan::Submit(_) | Plan::Close | Plan::Relay(_), Some(request), _) => {
             copy_from_view(request, &mut next);
             if matches!(plan, Plan::Submit(_)) && request.state == RequestState::Published {
                 next.warnings = to_status_warnings(&result.warnings);
             }
             next.refused_reviews.clone_from(&result.refused_reviews);
-            let mut desired = state_conditions(request, result.obstacle());
+            let mut desired = state_conditions(observed, request, result.obstacle());
             desired.extend(approvals::pull_request_condition(request));
             desired
         }
@@ -245,7 +247,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
 
 /// Maps the request's state to conditions. Waiting for approval is not `Reconciling`, because tools that wait on that
 /// condition would time out.
-fn state_conditions(request: &PublishRequestView, obstacle: Option<Cause>) -> Vec<ConditionSpec> {
+fn state_conditions(observed: &Observed, request: &PublishRequestView, obstacle: Option<Cause>) -> Vec<ConditionSpec> {
     let submitted = Reason::Submitted.with("the cluster has it");
     let accepted = submitted.condition("Accepted", "True");
     let last_step = request.steps.last();
@@ -283,15 +285,14 @@ fn state_conditions(request: &PublishRequestView, obstacle: Option<Cause>) -> Ve
             vec![Reason::UnknownState.with(message).condition("Ready", "Unknown")]
         }
         RequestState::Rejected => Reason::Rejected.with(closed_by("rejected by")).stalled(),
-        RequestState::Withdrawn => Reason::Withdrawn.with(closed_by("withdrawn by")).stalled(),
-        // GitOps tools reapply a manifest repeatedly, so a request that was published before is `Ready` rather than an
-        // error.
-        RequestState::Superseded if request.is_already_applied() => {
-            let mut desired = Reason::AlreadyApplied.with(already_applied_message(request)).ready();
-            let not_live = Reason::ValueChangedSince.with(NOT_LIVE_MESSAGE);
-            desired.push(not_live.condition("Live", "False"));
-            desired
+        RequestState::Withdrawn if let Some(path) = observed.changed_path(request) => {
+            let (name, earlier) = (&observed.object.spec.namespace_ref.name, &request.namespace);
+            let message =
+                format!("withdrawn: it was for {earlier}, and ConfigNamespace {name} now has the path {path}");
+            Reason::PathChanged.with(message).stalled()
         }
+        RequestState::Withdrawn => Reason::Withdrawn.with(closed_by("withdrawn by")).stalled(),
+        RequestState::Superseded if request.is_already_applied() => already_applied_conditions(observed, request),
         // A step by the operator principal means that the Raft leader superseded the request when it was due to be
         // published.
         RequestState::Superseded
@@ -451,14 +452,27 @@ fn published_message(request: &PublishRequestView) -> String {
     }
 }
 
-fn already_applied_message(request: &PublishRequestView) -> String {
+/// Argo CD, Flux and Helm recreate the objects of old manifests, which is no error. A person or script expects an effect.
+fn already_applied_conditions(observed: &Observed, request: &PublishRequestView) -> Vec<ConditionSpec> {
     let version = request
         .published_version
         .map(|version| format!(", as version {version}"));
-    format!(
+    let cause = Reason::AlreadyApplied.with(format!(
         "this spec was published before{}; to submit it again, create a request with a different name",
         version.unwrap_or_default()
-    )
+    ));
+
+    // An object that an earlier release has reported as `Ready` stays so.
+    let status = observed.object.status.as_ref();
+    let was_ready = status.is_some_and(|status| conditions::is_true(&status.conditions, "Ready"));
+    let mut desired = if was_ready || is_tracked(&observed.object.metadata) {
+        cause.ready()
+    } else {
+        cause.stalled()
+    };
+    let not_live = Reason::ValueChangedSince.with(NOT_LIVE_MESSAGE);
+    desired.push(not_live.condition("Live", "False"));
+    desired
 }
 
 /// Writes `status` if it changed. Returns the resource version at which the object has that status, or `None` if the

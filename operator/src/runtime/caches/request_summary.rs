@@ -104,6 +104,9 @@ pub struct StatusSummary {
     undone: Option<IgnoredAny>,
     #[serde(default, skip_serializing)]
     expires_at: Option<IgnoredAny>,
+    /// Only a `ConfigSet` has this.
+    #[serde(default, skip_serializing)]
+    pub(crate) published_path: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -157,9 +160,14 @@ impl RequestSummary {
 
     /// Whether Argo CD, Flux or Helm manages the object, and so would recreate it or report it as missing.
     pub fn is_managed_by_deploy_tool(&self) -> bool {
-        let maps = [&self.metadata.labels, &self.metadata.annotations];
-        maps.into_iter().flatten().any(|map| !map.is_empty())
+        is_tracked(&self.metadata)
     }
+}
+
+/// Whether Argo CD, Flux or Helm has marked the object as its own.
+pub(crate) fn is_tracked(metadata: &ObjectMeta) -> bool {
+    let mut maps = [&metadata.labels, &metadata.annotations].into_iter().flatten();
+    maps.any(|map| TRACKING_KEYS.iter().any(|name| map.contains_key(*name)))
 }
 
 #[derive(Deserialize)]

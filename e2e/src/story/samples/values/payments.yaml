@@ -9,6 +9,7 @@ spec:
   namespaceRef:
     name: payments
   reason: Connect to the payment provider
+  prune: true
   values:
     provider-url: https://pay.example.com
     provider-timeout: 30s

@@ -192,10 +192,10 @@ async fn request_for_manifest(
                         );
                         planned.notes.push(note);
                     }
-                    if let Some(at) = config_set::expired_schedule(stored, &set.spec, now) {
-                        let note = format!("It is published on approval: spec.publishAt, {at}, has passed.");
-                        planned.notes.push(note);
-                    }
+                }
+                if let Some(at) = config_set::past_schedule(&set.spec, now) {
+                    let note = format!("It is published on approval: spec.publishAt, {at}, has passed.");
+                    planned.notes.push(note);
                 }
                 Some(*spec)
             }

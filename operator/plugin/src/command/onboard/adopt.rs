@@ -24,7 +24,6 @@ use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
-pub(super) use self::deploys::is_deployed;
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;

@@ -126,6 +126,7 @@ pub(super) fn empty(input: &Input, name: &str) -> ConfigSet {
         namespace_ref: NamespaceRef {
             name: input.name.clone(),
         },
+        prune: true,
         ..ConfigSetSpec::default()
     };
     let mut set = ConfigSet::new(name, spec);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use confman_api::setting_name::to_shown;
 use confman_crds::{ADOPT_ANNOTATION, CANARY_LABEL, ConfigSet};
+use confman_translate::projection::is_deployed;
 use kube::ResourceExt as _;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -13,7 +14,7 @@ use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
 use super::write::manifest;
-use super::{adopt, config_set, workload_patch};
+use super::{config_set, workload_patch};
 use crate::failure::Failure;
 use crate::objects::delegation::{delegated_paths, is_within};
 use crate::text::comma_separated;
@@ -106,7 +107,7 @@ pub(super) fn add_config_sets(input: &Input, stored: &[ConfigSet], plan: &mut Pl
         drifted.extend(set.status.iter().flat_map(|status| &status.drifted_keys));
     }
     missing.extend(drifted);
-    missing.retain(|key| !plan.adoptions.iter().any(|it| adopt::is_deployed(it, key)));
+    missing.retain(|key| !plan.adoptions.iter().any(|it| is_deployed(it, key)));
     if !plan.deployed_maps().is_empty() {
         plan.notes.push(
             "a rebuild gives ConfigMaps that accept deploys their content in Git, so commit any hotfix".to_owned(),

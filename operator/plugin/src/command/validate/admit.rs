@@ -173,8 +173,6 @@ impl Conversion<'_> {
         let spec: ConfigSetSpec = self.parse()?;
         self.record(validate("spec", &spec));
         let set = ConfigSet::new(&self.manifest.id.name, spec);
-        // With the earliest timestamp as the current time, no `publishAt` is refused as past. The simulation checks the
-        // schedule instead, because that needs the manifests of `--base`.
         self.record(config_set::classify_write(None, &set, "", Timestamp::default()))?;
         Some(Content::Set(Box::new(set)))
     }

@@ -15,7 +15,6 @@ use super::*;
 use crate::controllers::request::model::RelayResult;
 use crate::controllers::request::{events, requeue, status};
 use crate::node_client::result_cache::CachedResults;
-use crate::reason::{Cause, Reason};
 
 const DIGEST: &str = "sha256:1111111111111111111111111111111111111111111111111111111111111111";
 
@@ -37,6 +36,7 @@ fn observed(reviews: &[Value], view: RequestLookup) -> Observed {
         object,
         id: RequestId::parse("uid-1").expect("an id"),
         view,
+        path: None,
         namespace_revision: Some(7),
         cached_results: CachedResults::default(),
     }
@@ -299,6 +299,7 @@ fn describe_plan(observed: &Observed) -> String {
         Plan::Wait(Cause { reason, .. }) => format!("wait: {reason}"),
         Plan::Stall(Cause { reason, message }) => format!("stall: {reason}: {message}"),
         Plan::Submit(command) => format!("submit {}", command.request_id),
+        Plan::Close => "close".to_owned(),
         Plan::Relay(relays) => format!("[{}]", relays.iter().map(relay).collect::<Vec<_>>().join(", ")),
     }
 }
@@ -401,7 +402,32 @@ fn previously_published_manifest_is_ready() {
     if let RequestLookup::Found(request) = &mut reapplied {
         request.published_version = Some(3);
     }
-    insta::assert_snapshot!(describe_status(&observed(&[], reapplied)));
+    insta::assert_snapshot!(describe_status(&applied_by_flux(reapplied.clone())));
+
+    let mut by_hand = observed(&[], reapplied.clone());
+    assert!(describe_status(&by_hand).contains("Stalled=True AlreadyApplied"));
+    // An upgrade leaves it as the earlier release has reported it.
+    by_hand.object.status = Some(status_of(&applied_by_flux(reapplied)));
+    assert!(conditions::is_true(&status_of(&by_hand).conditions, "Ready"));
+}
+
+fn applied_by_flux(view: RequestLookup) -> Observed {
+    let mut observed = observed(&[], view);
+    let labels = observed.object.labels_mut();
+    labels.insert("kustomize.toolkit.fluxcd.io/name".to_owned(), "apps".to_owned());
+    observed
+}
+
+#[test]
+fn refused_deletion_does_not_wait_for_its_key() {
+    let mut refused = observed(&[], RequestLookup::NotSubmitted);
+    let cause = Reason::KeyInherited.with("rate is inherited from /teams");
+    let result = RelayResult {
+        rejection: Some(cause.clone()),
+        ..RelayResult::default()
+    };
+    refused.object.status = status::compute_status(&refused, &plan(&refused), &result, &conditions::now());
+    assert_eq!(plan(&refused), Plan::Stall(cause));
 }
 
 /// `make gitops` runs the Argo CD and Flux health rules in `manifests/gitops` against this snapshot.
@@ -435,7 +461,7 @@ fn committed_gitops_statuses_snapshot_is_current() {
         ("forge down", checked_view(PendingReview, "ForgeUnavailable")),
         ("verified", checked_view(Published, "Verified")),
     ];
-    let statuses = states.map(|(state, view)| (state, status_of(&observed(&[], view))));
+    let statuses = states.map(|(state, view)| (state, status_of(&applied_by_flux(view))));
     let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
     insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {
         insta::assert_yaml_snapshot!("requests", BTreeMap::from(statuses));

@@ -1,7 +1,7 @@
 //! Plans `--accept-deploys`: which projections get `acceptDeploys`, and how their keys leave the team's `ConfigSet`s.
 
-use confman_api::setting_name::{FOLDER_SEPARATOR, to_stored};
-use confman_crds::{ConfigSet, Projection, ProjectionFormat};
+use confman_crds::{ConfigSet, ProjectionFormat};
+use confman_translate::projection::is_deployed;
 use kube::ResourceExt as _;
 
 use crate::command::onboard::config_set::{listed_values, unpublished_author};
@@ -113,7 +113,7 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
     } else {
         plan.notes.push(format!(
             "the keys that deploys own leave ConfigSet {name}, and keep their values. Remove them from its manifest \
-             too. Its `prune` must stay off, or it would request their deletion"
+             too, and turn its `prune` off, or it would request their deletion"
         ));
         let operations = vec![
             add("/spec/values", &rest.spec.values),
@@ -128,14 +128,4 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
         plan.cleanup.extend(write);
     }
     Ok((!is_empty).then_some(rest))
-}
-
-/// Whether deploys write `key` through `projection`.
-pub(in crate::command::onboard) fn is_deployed(projection: &Projection, key: &str) -> bool {
-    let (Some(folder), Some(true)) = (&projection.folder, projection.accept_deploys) else {
-        return false;
-    };
-    let (stored, prefix) = (to_stored(key), format!("{folder}/").replace('/', FOLDER_SEPARATOR));
-    let file = stored.strip_prefix(&prefix);
-    file.is_some_and(|file| projection.files.is_empty() || projection.files.iter().any(|listed| listed == file))
 }

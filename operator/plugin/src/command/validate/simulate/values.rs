@@ -6,6 +6,8 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::{Claim, Rejection, RequestSpec};
 use confman_api::principal::Principal;
 use confman_api::publish_request::Terms;
+use confman_api::setting_name::show_keys;
+use confman_translate::config_set::not_pruned_message;
 use confman_translate::terms::check_schedule;
 use confman_validate::offline::{ClusterSettings, Report, folder_paths};
 
@@ -84,7 +86,9 @@ impl<'a> Simulation<'a> {
             for &manifest in target.writers.iter().filter(|manifest| input.is_changed(manifest)) {
                 let earlier_keys = input.before(manifest).map(Manifest::keys).unwrap_or_default();
                 let prunable = earlier_keys.into_iter().filter(|key| !listed.contains_key(key));
-                let spec = self.prepare(manifest, prunable.collect());
+                let prunable: Vec<_> = prunable.collect();
+                self.warn_unless_pruned(manifest, &prunable);
+                let spec = self.prepare(manifest, prunable);
                 match spec.and_then(|spec| self.without_shared_folders(target, manifest, spec)) {
                     Some(spec) => submissions.push(Submission { target, manifest, spec }),
                     None => {
@@ -115,6 +119,13 @@ impl<'a> Simulation<'a> {
         listed
     }
 
+    fn warn_unless_pruned(&mut self, manifest: &Manifest, dropped: &[String]) {
+        if matches!(&manifest.content, Content::Set(set) if !set.spec.prune) && !dropped.is_empty() {
+            let message = not_pruned_message(&show_keys(dropped.join(", ")));
+            self.report(manifest.at(Severity::Warning, "/spec", format!("after this change, {message}")));
+        }
+    }
+
     fn prepare(&mut self, manifest: &Manifest, prunable: Vec<String>) -> Option<RequestSpec> {
         if self.input.changed_immutable_field(manifest).is_some() {
             return None;
@@ -127,13 +138,16 @@ impl<'a> Simulation<'a> {
             }
         };
         if let Err(error) = check_schedule(spec.terms, self.input.now) {
-            // A past `publishAt` is an error only if this change sets it. Without `--base`, that is unknown.
+            // A past `publishAt` is an error only in a request that this change adds. Without `--base`, that is unknown.
             let earlier = self
                 .input
                 .before(manifest)
                 .and_then(|before| before.spec().get("publishAt"));
             let mut finding = manifest.field_error(&error);
-            if !self.input.has_base || earlier == manifest.spec().get("publishAt") {
+            if manifest.id.kind == Kind::ConfigSet
+                || !self.input.has_base
+                || earlier == manifest.spec().get("publishAt")
+            {
                 finding.severity = Severity::Warning;
             }
             self.report(finding);

@@ -1,0 +1,184 @@
+//! `Ready` means that readers have what the manifests say. Each test asks the nodes what a reader gets.
+
+use confman_operator_testing::api::assert_contains;
+use confman_operator_testing::wait::{ensure, eventually};
+use confman_operator_testing::world::World;
+use serde_json::{Value, json};
+
+use super::{Kubectl, PAYMENTS, manifest, put};
+use crate::cluster::Cluster;
+
+const SHOP: &str = "ConfigSet/shop";
+
+impl Kubectl {
+    /// Applies a `ConfigSet` on the server, as Flux does, and returns what kubectl prints.
+    fn sync(&self, set: &str, mut spec: Value) -> String {
+        spec["namespaceRef"] = json!({"name": "payments"});
+        let manifest = manifest(set, "spec", &spec);
+        self.run("ada", &format!("apply --server-side -f - <<<'{manifest}'"))
+    }
+
+    /// Waits until the status of the set's current generation has this reason.
+    async fn wait_reason(&self, set: &str, reason: &str) -> Value {
+        eventually(&format!("{set} is {reason}"), async || {
+            let object: Value = serde_json::from_str(&self.run("ada", &format!("get {set} -o json"))).expect("JSON");
+            let status = &object["status"];
+            let is_current = status["observedGeneration"] == object["metadata"]["generation"];
+            ensure(is_current && status["summary"]["reason"] == reason, status.clone()).map(|()| status.clone())
+        })
+        .await
+    }
+
+    async fn approve_edit(&self, set: &str) {
+        let status = self.wait_reason(set, "WaitingForReviews").await;
+        let request = status["request"].as_str().expect("a request");
+        self.review("bob", &format!("PublishRequest/{request}"), "Approve");
+        self.wait_reason(set, "Published").await;
+    }
+
+    async fn publish(&self, request: &str, spec: &Value) {
+        self.apply("ada", request, spec);
+        self.wait_row(request, "PendingReview").await;
+        self.review("bob", request, "Approve");
+        self.wait_row(request, "Published").await;
+    }
+
+    /// The values that a reader of `path` gets.
+    fn view(&self, path: &str) -> Value {
+        let view: Value = serde_json::from_str(&self.http_get(&format!("effective{path}"))).expect("JSON");
+        let items = view["items"].as_array().expect("a list").iter();
+        let entry = |item: &Value| (item["key"].as_str().expect("a key").to_owned(), item["value"].clone());
+        Value::Object(items.map(entry).collect())
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dropped_key_is_named_until_a_renamed_set_prunes_it() {
+    let cluster = Cluster::serving().await;
+    let (kubectl, renamed) = (Kubectl(cluster.terminal()), "ConfigSet/renamed");
+    kubectl
+        .publish("PublishRequest/hotfix", &put("payments", "hotfix", "on"))
+        .await;
+    let both = json!({"values": {"rate": 1, "debug": true}});
+    kubectl.sync(SHOP, both.clone());
+    kubectl.approve_edit(SHOP).await;
+    kubectl.sync(renamed, both);
+    kubectl.wait_row(renamed, "True KeyClaimedTwice").await;
+    kubectl.run("ada", &format!("delete {SHOP}"));
+    kubectl
+        .wait_output(
+            "ada",
+            &format!("get {renamed} -o jsonpath={{.status.publishedKeys}}"),
+            "debug",
+        )
+        .await;
+
+    let note = "still live, but not in the spec: debug. Set spec.prune to true";
+    assert_contains(&kubectl.sync(renamed, json!({"values": {"rate": 1}})), note);
+    kubectl.wait_reason(renamed, "Published").await;
+    kubectl.wait_row(renamed, note).await;
+    assert_eq!(kubectl.view("/teams/payments")["debug"], true);
+
+    kubectl.sync(renamed, json!({"values": {"rate": 1}, "prune": true}));
+    kubectl.approve_edit(renamed).await;
+    assert_eq!(kubectl.view("/teams/payments"), json!({"rate": 1, "hotfix": "on"}));
+    assert!(!kubectl.run("ada", &format!("get {renamed}")).contains("debug"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn emptied_objects_and_a_past_schedule_are_published() {
+    let cluster = Cluster::serving().await;
+    let kubectl = Kubectl(cluster.terminal());
+    let spec = |values: Value| json!({"values": values, "prune": true, "publishAt": "2020-01-01T00:00:00Z"});
+    let created = kubectl.sync(SHOP, spec(json!({"flags": {"x": true}, "nested": {"c": {"d": 1}}})));
+    assert_contains(&created, "has passed, so this edit is published on approval");
+    kubectl.approve_edit(SHOP).await;
+
+    let emptied = json!({"flags": {}, "nested": {"c": {}}});
+    kubectl.sync(SHOP, spec(emptied.clone()));
+    kubectl.approve_edit(SHOP).await;
+    assert_eq!(kubectl.view("/teams/payments"), emptied);
+    let request = kubectl.status(SHOP)["request"].clone();
+    kubectl.sync(SHOP, spec(emptied));
+    assert_eq!(kubectl.wait_reason(SHOP, "Published").await["request"], request);
+
+    kubectl.sync(SHOP, spec(json!({})));
+    kubectl.approve_edit(SHOP).await;
+    assert_eq!(kubectl.view("/teams/payments"), json!({}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_without_an_effect_is_not_ready() {
+    let cluster = Cluster::serving().await;
+    let kubectl = Kubectl(cluster.terminal());
+    let (on, typo) = (put("payments", "maintenance", "on"), "PublishRequest/typo");
+    kubectl.publish("PublishRequest/on", &on).await;
+    kubectl
+        .publish("PublishRequest/off", &put("payments", "maintenance", "off"))
+        .await;
+    kubectl.run("ada", "delete PublishRequest/on");
+    kubectl.apply("ada", "PublishRequest/on", &on);
+    let ready = r#"get PublishRequest/on -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}'"#;
+    kubectl.wait_output("ada", ready, "False").await;
+    assert_contains(&kubectl.message("PublishRequest/on"), "with a different name");
+    kubectl.publish("PublishRequest/on-again", &on).await;
+    assert_eq!(kubectl.view("/teams/payments"), json!({"maintenance": "on"}));
+
+    let deletion = json!({"namespaceRef": {"name": "payments"}, "key": "maintainance", "operation": "Delete"});
+    kubectl.apply("ada", typo, &deletion);
+    kubectl.wait_row(typo, "Refused ada KeyNotFound").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn corrected_path_closes_open_requests_and_its_sets_publish_again() {
+    let cluster = Cluster::serving().await;
+    let (kubectl, open) = (Kubectl(cluster.terminal()), "PublishRequest/open");
+    kubectl.sync(SHOP, json!({"values": {"rate": 1}}));
+    kubectl.approve_edit(SHOP).await;
+    kubectl.apply("ada", open, &put("payments", "quota", "3"));
+    kubectl.wait_row(open, "PendingReview").await;
+
+    kubectl.run("platform", &format!("delete {PAYMENTS}"));
+    let mut corrected = World::payments_spec();
+    corrected["path"] = json!("/teams/pay");
+    kubectl.apply("platform", PAYMENTS, &corrected);
+    kubectl.wait_row(open, "PathChanged").await;
+    kubectl.wait_reason(SHOP, "PathChanged").await;
+
+    let message = kubectl.message(SHOP);
+    assert_contains(&message, "published to /teams/payments");
+    kubectl.run("ada", "confman resubmit shop");
+    kubectl.approve_edit(SHOP).await;
+    for path in ["/teams/pay", "/teams/payments"] {
+        assert_eq!(kubectl.view(path), json!({"rate": 1}));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_that_undoes_a_hotfix_during_a_review_is_marked() {
+    let cluster = Cluster::serving().await;
+    let kubectl = Kubectl(cluster.terminal());
+    kubectl.sync(SHOP, json!({"values": {"rate": 1, "host": "a"}}));
+    kubectl.approve_edit(SHOP).await;
+    kubectl.sync(SHOP, json!({"values": {"rate": 2, "host": "a"}}));
+    kubectl.wait_reason(SHOP, "WaitingForReviews").await;
+    kubectl
+        .publish("PublishRequest/hotfix", &put("payments", "host", "standby"))
+        .await;
+    let drifted = format!("get {SHOP} -o jsonpath={{.status.driftedKeys}}");
+    kubectl.wait_output("ada", &drifted, r#"["host"]"#).await;
+
+    let applied = kubectl.sync(SHOP, json!({"values": {"rate": 3, "host": "a"}}));
+    assert_contains(&applied, "changed from elsewhere");
+    let reason = kubectl.run("ada", &format!("get {SHOP} -o jsonpath={{.spec.edit.reason}}"));
+    assert_contains(&reason, "[overwrites changes from elsewhere: host]");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn freeze_has_a_field_manager_that_flux_leaves_alone() {
+    let cluster = Cluster::serving().await;
+    let kubectl = Kubectl(cluster.terminal());
+    kubectl.run("platform", "confman freeze payments");
+    let fields = r#"-o 'jsonpath={.metadata.managedFields[?(@.manager=="confman")].fieldsV1}'"#;
+    assert_contains(&kubectl.run("ada", &format!("get {PAYMENTS} {fields}")), "f:freeze");
+}
