@@ -5,8 +5,9 @@ use confman_api::config_set::{NewEdit, WriteKind, keys_to_prune, request_name};
 use confman_api::ids::ConfigKey;
 use confman_api::setting_name::show_keys;
 use confman_api::stamp::RequesterStatement;
-use confman_crds::{ConfigSet, ConfigSetEdit, PublishRequestSpec};
+use confman_crds::{ConfigNamespace, ConfigSet, ConfigSetEdit, PublishRequestSpec};
 use confman_translate::config_set;
+use confman_translate::projection::is_deployed;
 use confman_translate::text::truncate;
 use confman_translate::{self as translate};
 use kube::ResourceExt as _;
@@ -21,7 +22,7 @@ use super::state::Admission;
 
 const EDIT_POINTER: &str = "/spec/edit";
 /// The API server may cut a warning after 256 characters, and the advice comes last.
-const MAX_KEY_LIST_BYTES: usize = 160;
+const MAX_KEY_LIST_BYTES: usize = 120;
 
 fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(Option<ConfigSet>, ConfigSet), Denial> {
     let raw = require_object(request.object)?;
@@ -36,7 +37,13 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let (stored, new) = parse_old_and_new(request)?;
     validate("spec", &new.spec)?;
     let username = &request.user_info.username;
-    let edit = match config_set::find_write_kind(stored.as_ref(), &new, username, signer::now())? {
+    let kind = config_set::find_write_kind(stored.as_ref(), &new, username, signer::now())?;
+    if let Some(stored) = stored.as_ref().filter(|_| !matches!(kind, WriteKind::Unchanged))
+        && let Some(warning) = not_pruned_warning(&admission.lookup, stored, &new).await
+    {
+        request.warning.get_or_init(|| warning);
+    }
+    let edit = match kind {
         WriteKind::Unchanged => stored.and_then(|stored| stored.spec.edit),
         WriteKind::Empty => None,
         WriteKind::Edit(edit) => Some(stamp_edit(admission, request, &new, edit).await?),
@@ -83,7 +90,7 @@ async fn stamp_edit(
     })
 }
 
-/// Warns if an edit overwrites drifted keys, leaves a dropped key live, or has a `publishAt` that has passed.
+/// Warns if an edit overwrites drifted keys, or has a `publishAt` that has passed.
 pub(super) fn edit_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     if request.resource.resource != "configsets" {
         return Vec::new();
@@ -91,11 +98,7 @@ pub(super) fn edit_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     let (Ok((stored, new)), now) = (parse_old_and_new(request), signer::now()) else {
         return Vec::new();
     };
-    let mut warnings = Vec::new();
-    if let Some(stored) = &stored {
-        warnings.extend(overwrite_warning(stored, &new));
-        warnings.extend(not_pruned_warning(stored, &new));
-    }
+    let mut warnings = Vec::from_iter(stored.as_ref().and_then(|stored| overwrite_warning(stored, &new)));
     warnings.extend(config_set::past_schedule(&new.spec, now).map(|at| {
         format!(
             "spec.publishAt: {at} has passed, so this edit is published on approval; set a later time, or remove it"
@@ -103,7 +106,7 @@ pub(super) fn edit_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     }));
     let is_edit = || {
         let written = config_set::find_write_kind(stored.as_ref(), &new, &request.user_info.username, now);
-        matches!(written, Ok(WriteKind::Edit(_) | WriteKind::Empty))
+        matches!(written, Ok(WriteKind::Edit(_)))
     };
     if warnings.is_empty() || !is_edit() {
         return Vec::new();
@@ -118,12 +121,20 @@ fn overwrite_warning(stored: &ConfigSet, new: &ConfigSet) -> Option<String> {
     })
 }
 
-fn not_pruned_warning(stored: &ConfigSet, new: &ConfigSet) -> Option<String> {
+/// Names the keys that a set without `prune` drops. Admission cannot list the other sets, to which they may be moving.
+async fn not_pruned_warning(lookup: &ApiServerLookup, stored: &ConfigSet, new: &ConfigSet) -> Option<String> {
     let published = &stored.status.as_ref().filter(|_| !new.spec.prune)?.published_keys;
     let values = config_set::desired_values(&new.spec).ok()?;
-    let dropped = keys_to_prune(true, published, values.keys().map(ConfigKey::as_str));
+    let mut dropped = keys_to_prune(true, published, values.keys().map(ConfigKey::as_str));
+    if dropped.is_empty() {
+        return None;
+    }
+
+    let (namespace, name) = (stored.namespace()?, &new.spec.namespace_ref.name);
+    let target = lookup.get_object::<ConfigNamespace>(&namespace, name).await.ok()??;
+    dropped.retain(|key| !is_deployed(&target.spec.projections, key));
     let keys = truncate(&show_keys(dropped.join(", ")), MAX_KEY_LIST_BYTES);
-    (!keys.is_empty()).then(|| config_set::not_pruned_message(&keys))
+    (!keys.is_empty()).then(|| config_set::not_pruned_message(&keys) + ", unless another ConfigSet takes over")
 }
 
 /// Denies a request that belongs to a `ConfigSet` unless it exactly matches the latest stored edit. The operator

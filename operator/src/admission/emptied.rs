@@ -8,7 +8,8 @@ use serde_json::{Map, Value, json};
 
 use super::review::{AdmissionRequest, PatchOp};
 
-/// Below this, an empty object is a value of its own. Elsewhere in a spec, it is the same as no field.
+/// Below this, an empty object is a value of its own. Elsewhere in a spec, `null` has always meant no field, as in
+/// `freeze: null`. If the manifest has `{}` there, the next apply stores that.
 const VALUES_POINTER: &str = "/spec/values/";
 
 /// An object without the `null`s that replace maps of its stored spec.

@@ -134,7 +134,8 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     // The advice depends on the held `ConfigMap`s, and a set in backoff follows the changes of its `ConfigNamespace`.
     let is_held = observed.recovery.command.is_some() && matches!(plan.edit_state, EditState::Drifted(_));
     // The event of a rival's deletion, as in a rename, can come before the cache has dropped it.
-    let is_waiting = is_unconfirmed || is_held || conditions::is_true(&new.conditions, "Conflict");
+    let has_rival = conditions::is_true(&new.conditions, "Conflict");
+    let is_waiting = is_unconfirmed || is_held || (has_rival && poll.is_none());
     Ok((!is_waiting).then_some(poll.unwrap_or(RESYNC_INTERVAL)))
 }
 

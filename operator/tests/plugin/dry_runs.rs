@@ -25,11 +25,12 @@ const CASES: &[(&str, i32, i32, &str)] = &[
     ("submit /shop/web/port 80 --expected-version 7", 0, 3, ""),
     ("submit /shop/web/port 81 --expected-version 7", 3, 3, "expects 7"),
     ("submit /shop/web/gone --delete", 0, 4, ""),
+    ("submit /shop/web/typo --delete", 3, 4, "has no key typo"),
     ("submit /shop/web/large --file large.txt", 0, 0, ""),
     ("submit /shop/web/huge --file huge.txt", 2, 2, ""),
     ("submit /shop/web/large --file large.txt --draft", 0, 0, ""),
     ("import /shop/http-only --from-file same.yaml", 3, 0, "+80"),
-    ("submit /shop/objects-only/gone --delete", 0, 3, ""),
+    ("submit /shop/objects-only/typo --delete", 3, 3, ""),
     ("submit /shop/web/pin 1234", 3, 0, ""),
     ("submit /shop/web/port 81 --auto-undo", 3, 3, "autoUndo"),
     ("submit /shop/web/port 81 --wait=delivered", 2, 2, "--wait"),
@@ -66,6 +67,8 @@ async fn prepare(cluster: &Cluster, terminal: &Terminal) {
         namespaces.wait_condition(name, "Ready", "True").await;
     }
     send(terminal, "PUT", "config/shop/web/port", "80");
+    send(terminal, "PUT", "config/shop/web/gone", "1");
+    send(terminal, "DELETE", "config/shop/web/gone", "");
     send(terminal, "PUT", "config/shop/http-only/pin", r#""marker""#);
     let files = "echo 'rate-limit: 101' >high.yaml && echo 'port: 80' >same.yaml && printf %200000s x >large.txt";
     assert_shows(&terminal.capture(files), 0, &[]);

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::canonical_json::canonical_json;
 use confman_api::deploy::{DEPLOYS_LABEL, DeployScope, DeployScopes};
+use confman_api::ids::ConfigKey;
 use confman_api::namespace::SOAK_LABEL;
 use confman_api::projection::{ProjectionFormat, formats_label};
 use confman_api::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL};
-use confman_api::setting_name::{FOLDER_SEPARATOR, to_stored};
+use confman_api::setting_name::to_stored;
 use confman_crds::{ConfigNamespaceSpec, DotenvDialect, Projection, ProjectionFormat as Format};
 
 use super::FieldError;
@@ -96,14 +97,11 @@ fn deploy_scope(projection: &Projection) -> Result<DeployScope, &'static str> {
     })
 }
 
-/// Whether deploys write `key` through `projection`.
-pub fn is_deployed(projection: &Projection, key: &str) -> bool {
-    let (Some(folder), Some(true)) = (&projection.folder, projection.accept_deploys) else {
-        return false;
-    };
-    let (stored, prefix) = (to_stored(key), format!("{folder}/").replace('/', FOLDER_SEPARATOR));
-    let file = stored.strip_prefix(&prefix);
-    file.is_some_and(|file| projection.files.is_empty() || projection.files.iter().any(|listed| listed == file))
+/// Whether deploys write `key` through one of `projections`.
+pub fn is_deployed(projections: &[Projection], key: &str) -> bool {
+    let accepting = projections.iter().filter(|it| it.accept_deploys == Some(true));
+    let mut scopes = accepting.filter_map(|projection| deploy_scope(projection).ok());
+    ConfigKey::parse(&to_stored(key)).is_ok_and(|key| scopes.any(|scope| scope.covers(&key)))
 }
 
 #[cfg(test)]

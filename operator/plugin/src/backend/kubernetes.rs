@@ -109,12 +109,14 @@ async fn plan_as_object(
     if args.expected_version.is_some() && planned.as_ref().is_ok_and(|plan| !is_already_live(plan)) {
         planned = nodes.client.plan_change_set(&with_version).await;
     }
-    let is_single_deletion = matches!(proposal, Proposal::Value(_, None));
-    match planned {
-        Ok(plan) => Ok(Some(plan)),
-        Err(ClientError::Refused(Rejection::KeyNotFound { .. }, _)) if is_single_deletion => Ok(None),
-        Err(error) => Err(nodes.to_failure(&proposal.action(), &error)),
+    let failed = |error: ClientError| nodes.to_failure(&proposal.action(), &error);
+    if let (Proposal::Value(_, None), Err(ClientError::Refused(Rejection::KeyNotFound { namespace, key }, _))) =
+        (proposal, &planned)
+        && nodes.has_history(namespace, key).await.map_err(failed)?
+    {
+        return Ok(None);
     }
+    planned.map(Some).map_err(failed)
 }
 
 fn check_has_no_secret(plan: &PublishRequestView) -> Result<(), Failure> {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use confman_api::causes::with_causes;
 use confman_api::client::{Client, ClientError, ClientOptions, Credential};
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::Rejection;
 use confman_api::limits;
 use confman_api::listing::{Page, Paging};
@@ -182,6 +183,13 @@ impl NodeConnection {
     /// Returns the owner while review is off. For advice only, since a failure also gives `None`.
     pub(crate) async fn cluster_owner(&self) -> Option<Principal> {
         self.client.whoami().await.ok()?.cluster_owner
+    }
+
+    /// Whether `namespace` has or has had `key`. A `PublishRequest` may delete only such a key.
+    pub(crate) async fn has_history(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<bool, ClientError> {
+        let paging = Paging::default();
+        let versions = self.client.list_versions(namespace, key, false, &paging).await?;
+        Ok(versions.is_some_and(|page| !page.items.is_empty()))
     }
 
     /// Converts a client error to a failure with advice. `action` completes the phrase "cannot …".

@@ -83,7 +83,7 @@ impl Observed {
         let mut differing = self.comparison.iter().flat_map(|comparison| &comparison.differing);
         !self.has_key(key)
             && !self.keys_of_other_sets.contains_key(key)
-            && !self.projections.iter().any(|projection| is_deployed(projection, key))
+            && !is_deployed(&self.projections, key)
             && differing.any(|live| live.as_str() == key)
     }
 

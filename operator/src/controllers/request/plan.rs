@@ -19,12 +19,22 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     if observed.object.meta().deletion_timestamp.is_some() {
         return Plan::Deleting;
     }
+    if let Some(cause) = refused_deletion(observed) {
+        return Plan::Stall(cause);
+    }
     match &observed.view {
         RequestLookup::Unavailable(cause) => Plan::Wait(cause.clone()),
         RequestLookup::NotSubmitted | RequestLookup::Lost => plan_submission(observed),
         RequestLookup::Found(view) if !view.state.is_final() && observed.changed_path(view).is_some() => Plan::Close,
         RequestLookup::Found(view) => Plan::Relay(plan_reviews(observed, view)),
     }
+}
+
+/// A deletion is meant for what existed when it was made, so it is not retried until someone creates its key.
+fn refused_deletion(observed: &Observed) -> Option<Cause> {
+    let stalled = conditions::find(&observed.object.status.as_ref()?.conditions, "Stalled", "True")?;
+    let cause = Cause::from_code(&stalled.reason, &stalled.message);
+    matches!(cause.reason, Reason::KeyNotFound | Reason::KeyInherited).then_some(cause)
 }
 
 fn plan_submission(observed: &Observed) -> Plan {
@@ -35,13 +45,6 @@ fn plan_submission(observed: &Observed) -> Plan {
                        service runs, then make the request again under another name";
         return Plan::Stall(Reason::NotStamped.with(message));
     };
-    // The deletion was meant for what existed then, so it must not wait for the key to be created.
-    let conditions = object.status.as_ref().map_or(&[][..], |status| &status.conditions);
-    if let Some(refused) = conditions::find(conditions, "Stalled", "True")
-        && (refused.reason == Reason::KeyNotFound || refused.reason == Reason::KeyInherited)
-    {
-        return Plan::Stall(Cause::from_code(&refused.reason, &refused.message));
-    }
     let namespace = object.namespace().unwrap_or_default();
     let spec = match translate::request_spec(&object.spec) {
         Ok(spec) => spec,

@@ -468,7 +468,8 @@ fn already_applied_conditions(observed: &Observed, request: &PublishRequestView)
     let mut desired = if was_ready || is_tracked(&observed.object.metadata) {
         cause.ready()
     } else {
-        cause.stalled()
+        // The plugin recognises a repetition by the absence of `Stalled`, and then submits it under a new name.
+        vec![cause.condition("Ready", "False")]
     };
     let not_live = Reason::ValueChangedSince.with(NOT_LIVE_MESSAGE);
     desired.push(not_live.condition("Live", "False"));

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Kubectl, PAYMENTS, manifest, put};
 use crate::cluster::Cluster;
+use crate::reviews::assert_shows;
 
 const SHOP: &str = "ConfigSet/shop";
 
@@ -127,6 +128,27 @@ async fn request_without_an_effect_is_not_ready() {
     let deletion = json!({"namespaceRef": {"name": "payments"}, "key": "maintainance", "operation": "Delete"});
     kubectl.apply("ada", typo, &deletion);
     kubectl.wait_row(typo, "Refused ada KeyNotFound").await;
+    let planned = manifest("PublishRequest/planned", "spec", &deletion);
+    let diff = format!("kubectl confman diff -f - <<<'{planned}'");
+    for dry_run in [&diff, "kubectl confman submit payments/maintainance --delete --dry-run"] {
+        assert_shows(&kubectl.0.capture(dry_run), 3, &["has no key maintainance"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn plugin_repeats_a_change_whose_request_was_deleted() {
+    let cluster = Cluster::serving().await;
+    let kubectl = Kubectl(cluster.terminal());
+    for value in ["on", "off", "on"] {
+        kubectl.run("ada", &format!("confman submit payments/maintenance {value} --text"));
+        assert_shows(
+            &kubectl.0.capture_confirmed("kubectl confman approve --context bob"),
+            0,
+            &[],
+        );
+        assert_eq!(kubectl.view("/teams/payments"), json!({"maintenance": value}));
+        kubectl.run("ada", "delete publishrequests --all");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

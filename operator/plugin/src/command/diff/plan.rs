@@ -251,7 +251,7 @@ async fn dry_run(
     };
     planned.path = Some(path.clone());
     let what = format!("plan {}", planned.name);
-    match dry_run_on_nodes(nodes, path, spec).await {
+    match dry_run_on_nodes(nodes, path, spec, planned.kind == "ConfigSet").await {
         Ok(Some(request)) => {
             if request.pull_requests.is_some() && request.required_approvals > 0 {
                 planned.set_pull_request(plan_pull_request(nodes, &request).await?);
@@ -268,13 +268,14 @@ async fn dry_run(
     Ok(())
 }
 
-/// Dry-runs the change set on the nodes. Deletions of missing keys are dropped first, because a Kubernetes object may
-/// contain them but an HTTP request may not, unless it is scheduled or on standby.
+/// Dry-runs the change set on the nodes. An HTTP request may delete a missing key only if it is scheduled or on standby.
+/// Any object may delete a key again, and a `ConfigSet` even one that never existed, so those deletions are dropped first.
 /// Returns `None` if no change remains.
 async fn dry_run_on_nodes(
     nodes: &NodeConnection,
     path: NamespacePath,
     spec: &RequestSpec,
+    is_config_set: bool,
 ) -> Result<Option<PublishRequestView>, ClientError> {
     let mut changes: Vec<_> = spec.changes().collect();
     let is_deletion = |change: &KeyChange| change.operation == Operation::Delete;
@@ -282,7 +283,11 @@ async fn dry_run_on_nodes(
         let live =
             collect_pages(async |paging| nodes.client.list_keys(&path, &KeyFilter::default(), &paging).await).await?;
         let live: BTreeSet<_> = live.into_iter().map(|item| item.key).collect();
-        changes.retain(|change| !is_deletion(change) || live.contains(&change.key));
+        for change in std::mem::take(&mut changes) {
+            let is_missing = is_deletion(&change) && !live.contains(&change.key);
+            let is_done = is_missing && (is_config_set || nodes.has_history(&path, &change.key).await?);
+            changes.extend((!is_done).then_some(change));
+        }
     }
     if changes.is_empty() {
         return Ok(None);

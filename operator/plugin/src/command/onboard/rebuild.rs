@@ -107,7 +107,7 @@ pub(super) fn add_config_sets(input: &Input, stored: &[ConfigSet], plan: &mut Pl
         drifted.extend(set.status.iter().flat_map(|status| &status.drifted_keys));
     }
     missing.extend(drifted);
-    missing.retain(|key| !plan.adoptions.iter().any(|it| is_deployed(it, key)));
+    missing.retain(|key| !is_deployed(&plan.adoptions, key));
     if !plan.deployed_maps().is_empty() {
         plan.notes.push(
             "a rebuild gives ConfigMaps that accept deploys their content in Git, so commit any hotfix".to_owned(),

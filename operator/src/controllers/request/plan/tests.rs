@@ -405,7 +405,7 @@ fn previously_published_manifest_is_ready() {
     insta::assert_snapshot!(describe_status(&applied_by_flux(reapplied.clone())));
 
     let mut by_hand = observed(&[], reapplied.clone());
-    assert!(describe_status(&by_hand).contains("Stalled=True AlreadyApplied"));
+    assert!(describe_status(&by_hand).contains("Ready=False AlreadyApplied"));
     // An upgrade leaves it as the earlier release has reported it.
     by_hand.object.status = Some(status_of(&applied_by_flux(reapplied)));
     assert!(conditions::is_true(&status_of(&by_hand).conditions, "Ready"));
@@ -427,7 +427,13 @@ fn refused_deletion_does_not_wait_for_its_key() {
         ..RelayResult::default()
     };
     refused.object.status = status::compute_status(&refused, &plan(&refused), &result, &conditions::now());
-    assert_eq!(plan(&refused), Plan::Stall(cause));
+    assert_eq!(plan(&refused), Plan::Stall(cause.clone()));
+    refused.view = RequestLookup::Unavailable(Reason::ClusterUnavailable.with(""));
+    assert_eq!(
+        plan(&refused),
+        Plan::Stall(cause),
+        "an outage must not erase the refusal"
+    );
 }
 
 /// `make gitops` runs the Argo CD and Flux health rules in `manifests/gitops` against this snapshot.

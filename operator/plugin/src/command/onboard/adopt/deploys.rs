@@ -82,7 +82,7 @@ fn add_notes(state: &State, plan: &mut Plan) {
 /// Plans that `set` stops listing the keys that deploys own, and returns what is left of it. No value changes.
 pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<ConfigSet>, Failure> {
     let (name, mut rest) = (set.name_any(), set.clone());
-    let is_kept = |key: &str| !plan.adoptions.iter().any(|it| is_deployed(it, key));
+    let is_kept = |key: &str| !is_deployed(&plan.adoptions, key);
     rest.spec.values.retain(|key, _| is_kept(key));
     rest.spec.json_values.retain(|key, _| is_kept(key));
     rest.spec.binary_values.retain(|key, _| is_kept(key));

@@ -8,6 +8,7 @@ use confman_api::principal::Principal;
 use confman_api::publish_request::Terms;
 use confman_api::setting_name::show_keys;
 use confman_translate::config_set::not_pruned_message;
+use confman_translate::projection::is_deployed;
 use confman_translate::terms::check_schedule;
 use confman_validate::offline::{ClusterSettings, Report, folder_paths};
 
@@ -87,7 +88,7 @@ impl<'a> Simulation<'a> {
                 let earlier_keys = input.before(manifest).map(Manifest::keys).unwrap_or_default();
                 let prunable = earlier_keys.into_iter().filter(|key| !listed.contains_key(key));
                 let prunable: Vec<_> = prunable.collect();
-                self.warn_unless_pruned(manifest, &prunable);
+                self.warn_unless_pruned(target, manifest, prunable.clone());
                 let spec = self.prepare(manifest, prunable);
                 match spec.and_then(|spec| self.without_shared_folders(target, manifest, spec)) {
                     Some(spec) => submissions.push(Submission { target, manifest, spec }),
@@ -119,7 +120,8 @@ impl<'a> Simulation<'a> {
         listed
     }
 
-    fn warn_unless_pruned(&mut self, manifest: &Manifest, dropped: &[String]) {
+    fn warn_unless_pruned(&mut self, target: &Declared<'_>, manifest: &Manifest, mut dropped: Vec<String>) {
+        dropped.retain(|key| !is_deployed(&target.namespace.spec.projections, key));
         if matches!(&manifest.content, Content::Set(set) if !set.spec.prune) && !dropped.is_empty() {
             let message = not_pruned_message(&show_keys(dropped.join(", ")));
             self.report(manifest.at(Severity::Warning, "/spec", format!("after this change, {message}")));
