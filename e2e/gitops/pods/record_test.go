@@ -3,12 +3,14 @@
 package pods
 
 import (
+	"encoding/hex"
 	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 // In base64, random data of this size exceeds the 240 KiB that annotations may take.
@@ -19,9 +21,10 @@ func TestRecordDeploys(t *testing.T) {
 		t.Skip("only a release may write recordings; see e2e/testdata/README.md")
 	}
 	s := newStore(t, 1)
-	// These two disturb every team, so they run before the others.
+	// These three disturb every team, so they run before the others.
 	t.Run("held", func(t *testing.T) { s.newRecorder(t, "helm4").recordHold() })
 	t.Run("outage", func(t *testing.T) { s.newRecorder(t, "helm4").recordOutage() })
+	t.Run("large", func(t *testing.T) { s.newRecorder(t, "helm4").recordLargeText() })
 	for _, history := range []struct {
 		name, deployer string
 		record         func(*recorder)
@@ -30,6 +33,8 @@ func TestRecordDeploys(t *testing.T) {
 		{"template", "kustomize", (*recorder).recordTemplatesAndOverrides},
 		{"refused", "helm4", (*recorder).recordRefusals},
 		{"ignored", "helm3", (*recorder).recordIgnoredEdits},
+		{"unlabelled", "helm3", (*recorder).recordUnlabelledEdit},
+		{"frozen", "helm4", (*recorder).recordFreeze},
 	} {
 		t.Run(history.name, func(t *testing.T) {
 			t.Parallel()
@@ -42,15 +47,13 @@ func TestRecordDeploys(t *testing.T) {
 func (r *recorder) recordCanaries() {
 	r.adopt("--accept-deploys")
 	r.record("adopted", reports(""))
-	// The next deploy must arrive, and pass its ten seconds of waiting, within the bake.
-	r.changeSpec(fields{"rollout": fields{"bake": "40s"}})
+	r.changeSpec(fields{"rollout": fields{"bake": "20s"}})
 	r.change(fields{"value": "first"})
 	r.record("waiting", reports("Pending"), stores(`"phase":{"Waiting":null}`))
 	r.record("canary", reports("RollingOut"), stores(`"phase":"RollingOut"`), mounts("-canary-"))
 	r.record("baking", reports("RollingOut"), stores(`"manifestBefore":{`))
 	r.awaitServed("first unfixed open")
 	r.change(fields{"value": "second"})
-	r.record("waiting-behind-bake", reports("Pending"), stores(`"Waiting":{"Temporary":`))
 	r.awaitServed("second unfixed open")
 	r.record("delivered", reports(""), stores(`"staged":null`))
 	r.change(fields{"value": "first"})
@@ -85,6 +88,7 @@ func (r *recorder) recordTemplatesAndOverrides() {
 	r.awaitServed("first fixed closed")
 	r.record("kill-switch", reports(""), stores(`"temporary":{"nginx.conf":`))
 	r.change(fields{"value": "second"})
+	r.record("trial", stores(`"trial":{"`))
 	r.record("unrecorded", reports("Unrecorded"), stores(`"obstacle":{"Temporary":`))
 }
 
@@ -108,6 +112,34 @@ func (r *recorder) recordIgnoredEdits() {
 	r.record("adopted-without-deploys", reports(""))
 	r.change(fields{"value": "first", "extra": true})
 	r.record("ignored-edit", reports("Ignored"), stores(`"ignored":{"`))
+}
+
+func (r *recorder) recordUnlabelledEdit() {
+	r.change(fields{"chartLabel": false})
+	r.adopt()
+	r.change(fields{"value": "first"})
+	r.record("ignored-edit-without-label", reports("Ignored"), stores(`"helmNamespace":"`))
+}
+
+func (r *recorder) recordFreeze() {
+	r.adopt("--accept-deploys")
+	// Admission would deny the deploy, so the freeze comes while it waits.
+	r.change(fields{"value": "first"})
+	r.changeSpec(fields{"freeze": fields{"until": time.Now().Add(30 * time.Second).UTC().Format(time.RFC3339)}})
+	r.record("waiting-for-freeze", reports("Pending"), stores(`"Waiting":{"Temporary":`), stores(`"block":{`))
+}
+
+// Two versions of this text exceed what annotations may take, so the earlier one is kept as a patch.
+func (r *recorder) recordLargeText() {
+	r.adopt("--accept-deploys")
+	r.stopOperator(r.T)
+	large := make([]byte, largeFileBytes)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(large)
+	for _, lastLine := range []string{"first", "second"} {
+		edit := fields{"data": fields{"large.txt": hex.EncodeToString(large) + "\n" + lastLine + "\n"}}
+		r.check(r.write(http.MethodPatch, r.corePath("configmaps/web-files"), edit))
+	}
+	r.record("operator-down-large-text", stores(`"patches":[{`))
 }
 
 func (r *recorder) recordOutage() {

@@ -101,7 +101,12 @@ fn deploys_are_read_whole_from_config_map_and_backup() -> anyhow::Result<()> {
     for state in State::all()? {
         for map in [state.config_map(CONFIG_MAP)?, state.backed_up()?] {
             assert!(adoption::is_adopted(&map.metadata), "{}", state.name);
-            let lost = losses(&stored_deploys(&map)?, &json!(Deploys::read(&map)?), "");
+            let (stored, mut read) = (stored_deploys(&map)?, json!(Deploys::read(&map)?));
+            // Reading checks the format's version and turns patches into files. The next test covers both.
+            for name in ["version", "patches"] {
+                read[name] = stored[name].clone();
+            }
+            let lost = losses(&stored, &read, "");
             assert_eq!(lost, [""; 0], "{}", state.name);
         }
     }

@@ -3,6 +3,7 @@
 
 mod owned;
 mod record;
+mod version_eight;
 mod version_five;
 mod version_four;
 mod version_seven;
@@ -212,6 +213,9 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     }
     if recording.release.cluster_version >= 7 {
         Box::pin(version_seven::finish(recording, cluster)).await;
+    }
+    if recording.release.cluster_version >= 8 {
+        Box::pin(version_eight::finish(recording, cluster)).await;
     }
     assert_audit_chain_valid(cluster).await;
 

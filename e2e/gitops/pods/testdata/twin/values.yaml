@@ -19,3 +19,5 @@ checksum: none
 extra: false
 # Whether a Job reads the file after an upgrade.
 hook: false
+# Whether the ConfigMap has the label helm.sh/chart.
+chartLabel: true

@@ -15,8 +15,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
-    CLUSTER_ID, idempotent_write, owned, post_as, released_node, run, version_five, version_four, version_seven,
-    version_six, version_three, version_two,
+    CLUSTER_ID, idempotent_write, owned, post_as, released_node, run, version_eight, version_five, version_four,
+    version_seven, version_six, version_three, version_two,
 };
 use crate::approval::workflow::{APPS, expect_request, publish};
 use crate::harness::bodies::request_path;
@@ -268,6 +268,9 @@ async fn record_released_data() {
     if release.cluster_version >= 7 {
         Box::pin(version_seven::record(&cluster, &people, out)).await;
         Box::pin(owned::record(&node, &people, out)).await;
+    }
+    if release.cluster_version >= 8 {
+        Box::pin(version_eight::record(&cluster, &people, out)).await;
     }
     if release.cluster_version >= 4 {
         let delivery = Box::pin(version_four::record(&cluster, &people)).await;

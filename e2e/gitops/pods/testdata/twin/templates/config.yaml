@@ -2,8 +2,10 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: web-files
+  {{- if .Values.chartLabel }}
   labels:
     helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+  {{- end }}
 data:
   {{- if eq .Values.program "nginx" }}
   nginx.conf: |
