@@ -107,7 +107,7 @@ async fn reapplied_manifest_does_not_restore_old_value() {
     api.must_delete("first").await;
     world.create_request("first", "ada", "v1").await;
     let again = world.wait_state("first", "Superseded").await.status.unwrap_or_default();
-    assert!(has_condition(&again.conditions, "Ready", "True"), "{again:?}");
+    assert!(has_condition(&again.conditions, "Ready", "False"), "{again:?}");
     assert!(!has_condition(&again.conditions, "Stalled", "True"), "{again:?}");
     assert_eq!(again.published_version, Some(1));
     assert_eq!(world.read("api-version").await.expect("it can be read")["value"], "v2");
