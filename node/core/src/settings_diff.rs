@@ -10,7 +10,7 @@ use crate::namespace::ConfigNamespace;
 use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
 pub use crate::state::SettingsRecord;
 use crate::state::StateView;
-use crate::stored_text;
+use crate::stored_text::{self, StoredText};
 use crate::value::ConfigValue;
 
 const INLINE_SCHEMA: &str = "/governance/schema/inline";
@@ -134,8 +134,8 @@ fn hide_webhook_credentials(settings: &mut Value) {
 }
 
 /// Tells two hidden texts apart.
-fn fingerprint(text: &str) -> String {
-    Digest::of(text.as_bytes()).hex()
+fn fingerprint(text: &str) -> StoredText {
+    stored_text::fingerprint(&Digest::of(text.as_bytes()).hex())
 }
 
 #[cfg(test)]
@@ -155,6 +155,22 @@ mod tests {
         let diff = SettingsDiff::between(Some(&before), Some(&after));
         let only = |it: u8| json!({"governance": {"schema": {"inline": {"properties": {"a": {"maximum": it}}}}}});
         assert_eq!((diff.before, diff.after), (only(5), only(6)));
+    }
+
+    #[test]
+    fn hidden_texts_have_the_released_fingerprint() {
+        let schema = json!({"title": "x".repeat(MAX_SCHEMA_BYTES)}).to_string();
+        let mut after = with_schema(&schema);
+        after["webhooks"] = json!([{"url": "https://chat.example/a", "headers": {"x-key": "b"}}]);
+        let record = SettingsDiff::between(None, Some(&after)).into_record(1, 0);
+        for (words, hidden) in [
+            ("too large to keep", schema.as_str()),
+            ("https://chat.example/…", "https://chat.example/a"),
+            ("…", r#""b""#),
+        ] {
+            let expected = format!(r#""{words} ({:.6})""#, Digest::of(hidden.as_bytes()).hex());
+            assert!(record.after.contains(&expected), "{expected} in {record:?}");
+        }
     }
 
     #[test]

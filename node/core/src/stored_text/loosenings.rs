@@ -43,7 +43,8 @@ sentences! {
     schema_replaced() = "schema is another one";
     schema_removed() = "schema is taken away";
     /// Stands for a schema in the history of settings.
-    too_large_to_keep(fingerprint: &str) = "too large to keep {fingerprint}";
+    fingerprint(hex: &str) = "({hex:.6})";
+    too_large_to_keep(fingerprint: &StoredText) = "too large to keep {fingerprint}";
     freeze_shortened() = "freeze is shortened";
     freeze_lifted() = "freeze is lifted early";
     retention_removed() = "historyRetention is taken away";

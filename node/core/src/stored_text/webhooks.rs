@@ -16,6 +16,6 @@ sentences! {
 
 // What the history of settings keeps of a webhook's credentials.
 sentences! {
-    hidden_url(origin: &str, fingerprint: &str) = "{origin}/… ({fingerprint:.6})";
-    hidden_header(fingerprint: &str) = "… ({fingerprint:.6})";
+    hidden_url(origin: &str, fingerprint: &StoredText) = "{origin}/… {fingerprint}";
+    hidden_header(fingerprint: &StoredText) = "… {fingerprint}";
 }
