@@ -291,6 +291,12 @@ histories: prepare build ## Check the rules, a real node and the rollout planner
 	@$(STEP) "rules and audit exports, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_LIVENESS_SEEDS=$(or $(SEEDS),100) \
 	cargo test --workspace --locked --no-fail-fast --test core --test audit
 
+.PHONY: manifest-histories
+manifest-histories: prepare build ## Check that Ready means what the manifests say, on new random commits with a real API server (SEEDS=500 SEED=)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "random commits, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_MANIFEST_SEEDS=$(or $(SEEDS),500) \
+	cargo test --workspace --locked --test plugin -- laws::random --nocapture
+
 .PHONY: model-check
 model-check: prepare ## Check a million random workflows (WORKFLOWS= SEED=) and every ordering of six commands (tuning build)
 	@$(STEP) "random workflows, checked against their audit export, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \

@@ -3138,7 +3138,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: confman-crds/templates/configset.yaml
 # Made from the types in crds/src by `make generate`.
@@ -3245,6 +3244,13 @@ spec:
                     description: '`spec.reason` at the time of the edit.'
                     nullable: true
                     type: string
+                  renewals:
+                    description: |-
+                      How often the operator has had this edit stamped again with other `deletes`, as when a key moves to another set.
+                      Absent if it may not, because the edit was made without `prune` or before 0.9.
+                    format: int32
+                    nullable: true
+                    type: integer
                   replaced:
                     additionalProperties:
                       additionalProperties:
@@ -3359,7 +3365,7 @@ spec:
                 maxItems: 16
                 type: array
               prune:
-                description: 'Also request the deletion of keys that this object has listed and no longer lists. Default: false, which leaves them live.'
+                description: 'Also request the deletion of keys that this set has listed and no set lists any more. Default: false, which leaves them live.'
                 type: boolean
               publishAt:
                 description: |-
@@ -3527,6 +3533,15 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              pendingKeys:
+                additionalProperties:
+                  description: What a `ConfigSet` still has to do to a key.
+                  enum:
+                  - Add
+                  - Change
+                  type: string
+                description: 'The keys that are not yet as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.'
+                type: object
               publishedClusterId:
                 description: ID of the last cluster that was seen to have `publishedEdit`. A restored cluster has another.
                 nullable: true
@@ -3538,7 +3553,9 @@ spec:
                 nullable: true
                 type: string
               publishedKeys:
-                description: The live keys that this object has published, or has listed with their live value. Only these are pruned.
+                description: |-
+                  The live keys that Git manages through this object, including those of a deleted set that it continues. Only these are
+                  pruned.
                 items:
                   type: string
                 type: array
@@ -3647,7 +3664,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: confman-crds/templates/confmancluster.yaml
 # Made from the types in crds/src by `make generate`.
@@ -6100,7 +6116,6 @@ spec:
         specReplicasPath: .spec.replicas
         statusReplicasPath: .status.readyReplicas
       status: {}
-
 ---
 # Source: confman-crds/templates/confmanlogin.yaml
 # Made from the types in crds/src by `make generate`.
@@ -6228,7 +6243,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: confman-crds/templates/publishrequest.yaml
 # Made from the types in crds/src by `make generate`.
@@ -7276,6 +7290,10 @@ rules:
   - apiGroups: [confman.io]
     resources: [publishrequests]
     verbs: [create, delete]
+  # To renew an edit when the keys that it prunes change. The policy confman-config-set allows nothing else.
+  - apiGroups: [confman.io]
+    resources: [configsets]
+    verbs: [patch]
   - apiGroups: [confman.io]
     resources: [confmanclusters/status, confignamespaces/status, configsets/status, publishrequests/status]
     verbs: [get, patch]
@@ -7691,7 +7709,6 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanlogins/status]
     verbs: [patch]
-
 ---
 # Source: confman/templates/admission-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -7792,7 +7809,6 @@ subjects:
   - kind: ServiceAccount
     name: confman-admission
     namespace: confman-system
-
 ---
 # Source: confman/templates/operator-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -7810,7 +7826,6 @@ subjects:
   - kind: ServiceAccount
     name: confman-operator
     namespace: confman-system
-
 ---
 # Source: confman/templates/admission.yaml
 # The stamping service: two replicas, so that people can ask and review while one moves.
@@ -7908,7 +7923,6 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-
 ---
 # Source: confman/templates/operator.yaml
 # The operator: one replica leads by its Lease, the other one waits.
@@ -7988,7 +8002,6 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-
 ---
 # Source: confman/templates/webhooks.yaml
 # The stamping webhook. It matches by content, never by caller: what stamps nothing goes on while admission is down.
@@ -8138,7 +8151,6 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
-
 ---
 # Source: confman/templates/workload-webhooks.yaml
 # The webhooks for the objects of teams. They deny only a deploy that breaks a rule, and a failure is ignored.
@@ -8312,7 +8324,6 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
-
 ---
 # Source: confman/templates/login-policy.yaml
 # Admission signs a ConfmanLogin only once it is stored, so this policy is what ties it to the authenticated caller.
@@ -8415,16 +8426,36 @@ spec:
     - name: isNewEdit
       expression: >-
         has(object.spec.edit) && (request.operation == 'CREATE' || !has(oldObject.spec.edit) || object.spec.edit != oldObject.spec.edit)
+    - name: mayManage
+      expression: >-
+        authorizer.group('confman.io').resource('confignamespaces').namespace(request.namespace).name(object.spec.namespaceRef.name).check('manage').allowed()
+    - name: now
+      expression: "dyn(object)"
+    - name: was
+      expression: "dyn(oldObject)"
+    # The same edit by the same author, with a new nonce and other deletions.
+    - name: isRenewal
+      expression: >-
+        request.operation == 'UPDATE' && has(object.spec.edit) && has(oldObject.spec.edit) && has(oldObject.spec.edit.renewals)
+        && variables.now.spec.all(k, k == 'edit' || (k in variables.was.spec && variables.now.spec[k] == variables.was.spec[k]))
+        && variables.was.spec.all(k, k in variables.now.spec)
+        && object.spec.edit.requestedBy.username == oldObject.spec.edit.requestedBy.username
+        && object.spec.edit.requestedBy.?uid == oldObject.spec.edit.requestedBy.?uid
+        && object.spec.edit.requestedBy.?groups == oldObject.spec.edit.requestedBy.?groups
   validations:
     - expression: >-
-        !variables.isNewEdit || (object.spec.edit.requestedBy.username == request.userInfo.username
+        request.userInfo.username != 'system:serviceaccount:confman-system:confman-operator' || request.?subResource.orValue('') == 'status'
+        || (variables.isRenewal && ['labels', 'annotations', 'finalizers', 'ownerReferences'].all(k,
+        k in variables.now.metadata ? k in variables.was.metadata && variables.now.metadata[k] == variables.was.metadata[k] : !(k in variables.was.metadata)))
+      reason: Forbidden
+      message: "the operator changes nothing but spec.edit, to renew it"
+    - expression: >-
+        !variables.isNewEdit || (variables.isRenewal && variables.mayManage) || (object.spec.edit.requestedBy.username == request.userInfo.username
         && object.spec.edit.requestedBy.?uid.orValue('') == request.userInfo.?uid.orValue('')
         && object.spec.edit.requestedBy.?groups.orValue([]).all(g, g in request.userInfo.?groups.orValue([])))
       reason: Forbidden
       messageExpression: "'spec.edit must name you, ' + request.userInfo.username + ', with your uid and groups; admission writes it'"
-    - expression: >-
-        request.?subResource.orValue('') != 'status'
-        || authorizer.group('confman.io').resource('confignamespaces').namespace(request.namespace).name(object.spec.namespaceRef.name).check('manage').allowed()
+    - expression: "request.?subResource.orValue('') != 'status' || variables.mayManage"
       reason: Forbidden
       message: "this status is written by the operator"
 ---
@@ -8886,7 +8917,6 @@ metadata:
 spec:
   policyName: confman-login
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -9008,7 +9038,6 @@ metadata:
 spec:
   policyName: confman-stamp-keys
   validationActions: [Deny]
-
 ---
 # Source: confman/templates/rollout-policy.yaml
 apiVersion: admissionregistration.k8s.io/v1

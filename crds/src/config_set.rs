@@ -70,7 +70,7 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
         pub on_behalf_of: Vec<String>,
-        /// Also request the deletion of keys that this object has listed and no longer lists. Default: false, which leaves them live.
+        /// Also request the deletion of keys that this set has listed and no set lists any more. Default: false, which leaves them live.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub prune: bool,
     }
@@ -102,7 +102,20 @@ with_terms! {
         /// The keys that the edit deletes because `prune` is set.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub deletes: Vec<String>,
+        /// How often the operator has had this edit stamped again with other `deletes`, as when a key moves to another set.
+        /// Absent if it may not, because the edit was made without `prune` or before 0.9.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub renewals: Option<i32>,
     }
+}
+
+/// What a `ConfigSet` still has to do to a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum PendingKey {
+    /// The key has no value yet.
+    Add,
+    /// The key has another value, or is to be deleted.
+    Change,
 }
 
 /// The observed state of a `ConfigSet`: how the live values compare with its spec.
@@ -142,9 +155,13 @@ pub struct ConfigSetStatus {
     /// Path of the config namespace that was seen to have `publishedEdit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_path: Option<String>,
-    /// The live keys that this object has published, or has listed with their live value. Only these are pruned.
+    /// The live keys that Git manages through this object, including those of a deleted set that it continues. Only these are
+    /// pruned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub published_keys: Vec<String>,
+    /// The keys that are not yet as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub pending_keys: BTreeMap<String, PendingKey>,
     /// The keys whose live value was changed outside this `ConfigSet`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub drifted_keys: Vec<String>,

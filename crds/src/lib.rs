@@ -65,7 +65,7 @@ pub use backup::{Backup, BackupPlace, RestoreFrom};
 pub use cluster::{
     Auth, ConfmanCluster, ConfmanClusterSpec, ConfmanClusterStatus, Defaults, KeyDiscovery, Member, Resources, Storage,
 };
-pub use config_set::{ConfigSet, ConfigSetEdit, ConfigSetSpec, ConfigSetStatus};
+pub use config_set::{ConfigSet, ConfigSetEdit, ConfigSetSpec, ConfigSetStatus, PendingKey};
 pub use delegation::Delegation;
 pub use deploy::{DeployState, DeployStatus};
 pub use identity::{ConsoleClient, Forge, ForgeKind, Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};

@@ -17,6 +17,7 @@ pub(crate) enum Reason {
     NotAsInstalled, NothingLeft, NothingLost, NothingToAdopt, OtherCluster, Paused, Pending, PresetRequired,
     PruningFailed, Quorum, QuorumLost, Recovering, Restoring, RollingUpdate, Scaling, SecretsOfAnotherCluster, Serving,
     StampKeysMissing, Taken, TooFewAdmins, TooOld, VolumeLost, VolumesCannotGrow, VolumesGrow, VolumesRenewed, HasOwner,
+    ObjectDeleted,
     // Reasons of a `ConfigNamespace`, including its projections and webhooks.
     AncestorNotDeclared, ContentLost, Declared, DelegationRemoved, DeliveryFails, FreezeScheduled, GovernancePending,
     NodeRefused, NotRenderable, Projected, Projecting, RestartDenied, SchemaChanged, SchemaMissing, SecretInvalid,
@@ -29,7 +30,7 @@ pub(crate) enum Reason {
     // Reasons of the `PullRequestVerified` condition.
     Checking, ForgeUnavailable, NotCovered, Verified,
     // Reasons of a `ConfigSet`.
-    Drifted, KeyClaimedTwice, NotPruned, PrunesClaimedKey, Submitting,
+    Drifted, KeyClaimedTwice, NoSafeOrder, NotPruned, PrunesClaimedKey, SetDeleted, Submitting, WaitingForKeys,
     // Reasons of the `Delivered` condition; `DeliveryReason` defines their priority.
     NotProjected, Delivered, PartlyProjected, Untested, CrashLooping, Queued, Baking, Soaking, RollingOut,
     RolloutBlocked, RolloutFailed, Replaced, Undone,

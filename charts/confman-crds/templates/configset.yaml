@@ -102,6 +102,13 @@ spec:
                     description: '`spec.reason` at the time of the edit.'
                     nullable: true
                     type: string
+                  renewals:
+                    description: |-
+                      How often the operator has had this edit stamped again with other `deletes`, as when a key moves to another set.
+                      Absent if it may not, because the edit was made without `prune` or before 0.9.
+                    format: int32
+                    nullable: true
+                    type: integer
                   replaced:
                     additionalProperties:
                       additionalProperties:
@@ -216,7 +223,7 @@ spec:
                 maxItems: 16
                 type: array
               prune:
-                description: 'Also request the deletion of keys that this object has listed and no longer lists. Default: false, which leaves them live.'
+                description: 'Also request the deletion of keys that this set has listed and no set lists any more. Default: false, which leaves them live.'
                 type: boolean
               publishAt:
                 description: |-
@@ -384,6 +391,15 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              pendingKeys:
+                additionalProperties:
+                  description: What a `ConfigSet` still has to do to a key.
+                  enum:
+                  - Add
+                  - Change
+                  type: string
+                description: 'The keys that are not yet as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.'
+                type: object
               publishedClusterId:
                 description: ID of the last cluster that was seen to have `publishedEdit`. A restored cluster has another.
                 nullable: true
@@ -395,7 +411,9 @@ spec:
                 nullable: true
                 type: string
               publishedKeys:
-                description: The live keys that this object has published, or has listed with their live value. Only these are pruned.
+                description: |-
+                  The live keys that Git manages through this object, including those of a deleted set that it continues. Only these are
+                  pruned.
                 items:
                   type: string
                 type: array

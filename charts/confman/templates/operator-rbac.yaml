@@ -22,6 +22,10 @@ rules:
   - apiGroups: [confman.io]
     resources: [publishrequests]
     verbs: [create, delete]
+  # To renew an edit when the keys that it prunes change. The policy confman-config-set allows nothing else.
+  - apiGroups: [confman.io]
+    resources: [configsets]
+    verbs: [patch]
   - apiGroups: [confman.io]
     resources: [confmanclusters/status, confignamespaces/status, configsets/status, publishrequests/status]
     verbs: [get, patch]

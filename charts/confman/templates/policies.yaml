@@ -76,16 +76,36 @@ spec:
     - name: isNewEdit
       expression: >-
         has(object.spec.edit) && (request.operation == 'CREATE' || !has(oldObject.spec.edit) || object.spec.edit != oldObject.spec.edit)
+    - name: mayManage
+      expression: >-
+        authorizer.group('confman.io').resource('confignamespaces').namespace(request.namespace).name(object.spec.namespaceRef.name).check('manage').allowed()
+    - name: now
+      expression: "dyn(object)"
+    - name: was
+      expression: "dyn(oldObject)"
+    # The same edit by the same author, with a new nonce and other deletions.
+    - name: isRenewal
+      expression: >-
+        request.operation == 'UPDATE' && has(object.spec.edit) && has(oldObject.spec.edit) && has(oldObject.spec.edit.renewals)
+        && variables.now.spec.all(k, k == 'edit' || (k in variables.was.spec && variables.now.spec[k] == variables.was.spec[k]))
+        && variables.was.spec.all(k, k in variables.now.spec)
+        && object.spec.edit.requestedBy.username == oldObject.spec.edit.requestedBy.username
+        && object.spec.edit.requestedBy.?uid == oldObject.spec.edit.requestedBy.?uid
+        && object.spec.edit.requestedBy.?groups == oldObject.spec.edit.requestedBy.?groups
   validations:
     - expression: >-
-        !variables.isNewEdit || (object.spec.edit.requestedBy.username == request.userInfo.username
+        request.userInfo.username != 'system:serviceaccount:{{ .Release.Namespace }}:confman-operator' || request.?subResource.orValue('') == 'status'
+        || (variables.isRenewal && ['labels', 'annotations', 'finalizers', 'ownerReferences'].all(k,
+        k in variables.now.metadata ? k in variables.was.metadata && variables.now.metadata[k] == variables.was.metadata[k] : !(k in variables.was.metadata)))
+      reason: Forbidden
+      message: "the operator changes nothing but spec.edit, to renew it"
+    - expression: >-
+        !variables.isNewEdit || (variables.isRenewal && variables.mayManage) || (object.spec.edit.requestedBy.username == request.userInfo.username
         && object.spec.edit.requestedBy.?uid.orValue('') == request.userInfo.?uid.orValue('')
         && object.spec.edit.requestedBy.?groups.orValue([]).all(g, g in request.userInfo.?groups.orValue([])))
       reason: Forbidden
       messageExpression: "'spec.edit must name you, ' + request.userInfo.username + ', with your uid and groups; admission writes it'"
-    - expression: >-
-        request.?subResource.orValue('') != 'status'
-        || authorizer.group('confman.io').resource('confignamespaces').namespace(request.namespace).name(object.spec.namespaceRef.name).check('manage').allowed()
+    - expression: "request.?subResource.orValue('') != 'status' || variables.mayManage"
       reason: Forbidden
       message: "this status is written by the operator"
 ---

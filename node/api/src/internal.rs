@@ -15,6 +15,7 @@
 //! | `PUT governance` | [`GovernCluster`] |
 //! | `PUT namespaces` | [`DeclareNamespace`] |
 //! | `POST namespaces:release` | [`ReleaseNamespace`] |
+//! | `PUT managed-keys` | [`RecordManagedKeys`] |
 //! | `POST publish-requests` | [`SubmitRequest`] |
 //! | `POST publish-requests/{id}:review` | [`ReviewRequest`], with the decision in the stamp |
 //! | `POST publish-requests/{id}:withdraw` | [`WithdrawRequest`] |
@@ -35,6 +36,7 @@
 //! | `GET namespace-standing?namespace=PATH` (L) | `NamespaceStatus` |
 //! | `GET projection?namespace=PATH&format=F&effective=B` (L) | `Projection` |
 //! | `GET publications?namespace=PATH&effective=B&after=N&upTo=N` (L) | `Items<Publication>` |
+//! | `GET managed-keys?namespace=PATH` (L) | [`Items<ManagedKeys>`] |
 //! | `POST compare` (L) | `CompareRequest` → `CompareResponse` |
 //! | `GET watch` | Every change in the cluster, as in `GET /api/v1/watch`, without values |
 //! | `GET publish-requests?state=PendingReview&after=ID&limit=N` (L) | [`RequestPage`] |
@@ -43,7 +45,7 @@
 //! A rejected command returns a problem (RFC 9457) whose `rejection` member is the [`Rejection`] as JSON.
 
 use confman_core::digest::Digest;
-use confman_core::ids::{ClusterId, LogPosition, RequestId, Timestamp};
+use confman_core::ids::{ClusterId, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{HistoryRetention, Workflow};
 use confman_core::principal::Principal;
 use confman_core::warning::Warning;
@@ -56,12 +58,13 @@ use crate::projection::PendingGovernance;
 pub use confman_core::cluster::{ClusterGovernance, StampKey};
 pub use confman_core::delegation::Delegations;
 pub use confman_core::identity::{Forge, ForgeKind, Identity, Preset, aws_session_user, glob_matches};
+pub use confman_core::managed_keys::ManagedKeys;
 pub use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings};
 pub use confman_core::outcome::{Outcome, Rejection};
 pub use confman_core::proposal::{
-    DeclareNamespace, DeclaredAccess, DeclaredLogins, DeclaredRoles, FailedRollout, GovernCluster, RegisterStampKey,
-    ReleaseNamespace, RetireStampKey, Review as ReviewSource, ReviewRequest, SubmitRequest, WithdrawCause,
-    WithdrawRequest,
+    DeclareNamespace, DeclaredAccess, DeclaredLogins, DeclaredRoles, FailedRollout, GovernCluster, RecordManagedKeys,
+    RegisterStampKey, ReleaseNamespace, RetireStampKey, Review as ReviewSource, ReviewRequest, SubmitRequest,
+    WithdrawCause, WithdrawRequest,
 };
 pub use confman_core::publish_request::{
     Decision, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,
@@ -169,6 +172,9 @@ pub struct ClusterGovernanceStatus {
     /// The cluster version. Nodes of version 0.1 omit it.
     #[serde(default = "first_version")]
     pub cluster_version: u16,
+    /// The paths that still grant roles although their `ConfigNamespace` was deleted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub orphaned_paths: Vec<NamespacePath>,
 }
 
 /// The cluster version assumed for nodes that do not report one.

@@ -1,7 +1,7 @@
 //! Types of the internal routes from which the operator reads projections (published values rendered as `ConfigMap`
 //! files), recent publications and namespace status.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
@@ -219,6 +219,22 @@ pub struct CompareResponse {
     /// For each key with a temporary value or deletion, whether it returns to what is expected.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub temporary: BTreeMap<ConfigKey, bool>,
+    /// The differing keys that have no value. Nodes before 0.9 omit this.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub absent: BTreeSet<ConfigKey>,
+    /// The last write of each differing key, unless that was temporary. Nodes before 0.9 omit this.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_writes: BTreeMap<ConfigKey, LastWrite>,
+}
+
+/// When a key was last written or deleted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LastWrite {
+    /// The time of the log entry.
+    pub at: Timestamp,
+    /// The request that asked for it. `None` for a direct write or an undo.
+    pub request_id: Option<RequestId>,
 }
 
 /// Counts and health of a namespace, from which the operator builds the status of its `ConfigNamespace`.

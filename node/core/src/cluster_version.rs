@@ -132,6 +132,10 @@ pub enum Feature {
     StagedDeploys,
     /// A `PublishRequest` cannot delete a key that its namespace has never had.
     UnknownDeletions,
+    /// The nodes record which keys each `ConfigSet` manages.
+    ManagedKeys,
+    /// In an object's `onBehalfOf`, a role subject such as `user:dan` names that person.
+    CoAuthorSubjects,
 }
 
 impl Feature {
@@ -184,7 +188,7 @@ impl Feature {
             | Self::DeployFloors
             | Self::UnprotectedChildren
             | Self::StagedDeploys => 8,
-            Self::UnknownDeletions => 9,
+            Self::UnknownDeletions | Self::ManagedKeys | Self::CoAuthorSubjects => 9,
         }
     }
 

@@ -77,13 +77,13 @@ pub struct ReportedStatus<'a> {
 pub enum WriteKind {
     /// Nothing relevant changed, so the last edit stays current.
     Unchanged,
-    /// There is nothing to publish or delete.
+    /// The set lists nothing, and does not prune.
     Empty,
     Edit(NewEdit),
 }
 
 /// A new edit: the parts of its publish request other than the `ConfigSet`'s values.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct NewEdit {
     pub deletes: Vec<String>,
     pub reason: Option<String>,
@@ -199,7 +199,8 @@ pub fn classify_write(
     if stored.is_some_and(|stored| stored.is_unchanged_by(new, &edit)) {
         return Ok(WriteKind::Unchanged);
     }
-    if new.values.is_empty() && edit.deletes.is_empty() {
+    // A set that prunes needs an author even so, since it may take over the keys of a deleted set.
+    if new.values.is_empty() && !new.prune {
         return Ok(WriteKind::Empty);
     }
     check_key_count(new.values.len() + edit.deletes.len())?;

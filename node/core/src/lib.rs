@@ -40,6 +40,7 @@ pub mod json;
 pub mod log_time;
 pub mod login;
 pub mod loosening;
+pub mod managed_keys;
 pub mod memory;
 pub mod namespace;
 pub mod obstacles;

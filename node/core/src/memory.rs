@@ -152,8 +152,8 @@ impl MemoryState {
                     *stored = *event;
                 }
             }
-            // These rows only serve queries of the audit log. Apply never reads them, so they are not stored here.
-            Change::ListInheritedEvent { .. } => {}
+            // These rows only serve queries. Apply never reads them, so they are not stored here.
+            Change::ListInheritedEvent { .. } | Change::PutManagedKeys(_) | Change::DeleteManagedKeys { .. } => {}
             Change::PutSettingsRecord(record) => {
                 self.settings_records.insert((record.index, record.seq), *record);
             }

@@ -115,4 +115,5 @@ pub enum Outcome {
     ErasurePlanned(Box<Erasure>),
     /// The deploy was published or withdrawn, now or earlier, or there was nothing to withdraw.
     DeployRecorded,
+    ManagedKeysRecorded,
 }

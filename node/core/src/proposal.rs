@@ -9,6 +9,7 @@ use crate::api_key::ApiKeyRecord;
 use crate::cluster_version::Feature;
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
+use crate::managed_keys::ManagedKeys;
 use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
@@ -135,6 +136,8 @@ pub enum Command {
     ResetTime(ResetTime),
     PublishDeploy(PublishDeploy),
     WithdrawDeploy(WithdrawDeploy),
+    /// Records which keys a `ConfigSet` manages. Not audited.
+    RecordManagedKeys(RecordManagedKeys),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -220,6 +223,7 @@ impl Command {
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
             Self::PublishDeploy(deploy) if deploy.has_other_readers.is_some() => Feature::StagedDeploys.version(),
             Self::PublishDeploy(_) | Self::WithdrawDeploy(_) => Feature::Deploys.version(),
+            Self::RecordManagedKeys(_) => Feature::ManagedKeys.version(),
             Self::ResetTime(_) => Feature::TimeResets.version(),
             Self::DeleteSchema(_) => Feature::TeamSchemas.version(),
             Self::AddComment(_) => Feature::Collaboration.version(),
@@ -297,6 +301,7 @@ impl Command {
             | Self::CompareReplicas(_)
             | Self::RaiseClusterVersion(_)
             | Self::SweepRows(_)
+            | Self::RecordManagedKeys(_)
             | Self::ReportPullRequestCheck(_) => false,
         }
     }
@@ -362,6 +367,7 @@ impl Command {
             | Self::FinishSweep(_)
             | Self::PublishDeploy(_)
             | Self::WithdrawDeploy(_)
+            | Self::RecordManagedKeys(_)
             | Self::RaiseClusterVersion(_) => None,
         }
     }
@@ -388,6 +394,15 @@ impl Command {
             _ => None,
         }
     }
+}
+
+/// Replaces the record of the keys that a `ConfigSet` manages. A record without keys is removed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct RecordManagedKeys {
+    pub record: ManagedKeys,
+    /// The deleted sets of the same namespace whose records are removed in the same step.
+    pub replaces: Vec<String>,
 }
 
 /// Creates or updates a config namespace from its object. The stamped user must be an admin; the operator needs no

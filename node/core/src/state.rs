@@ -12,6 +12,7 @@ use crate::digest::Digest;
 use crate::entry::{ConfigEntry, Draft, Version, VersionHead};
 use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use crate::managed_keys::ManagedKeys;
 use crate::namespace::{ConfigNamespace, SchemaReference};
 use crate::publish_request::PublishRequest;
 use crate::webhook::{Delivery, TargetHealth};
@@ -315,5 +316,11 @@ pub enum Change {
         index: u64,
         /// The event's position within that log entry.
         seq: u32,
+    },
+    /// Stores the keys of a `ConfigSet` under its config namespace and name.
+    PutManagedKeys(Box<ManagedKeys>),
+    DeleteManagedKeys {
+        namespace: NamespacePath,
+        set: String,
     },
 }

@@ -376,6 +376,8 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::Namespaces => internal::list_namespaces(app, ctx).boxed(),
         RouteId::NamespaceStanding => projection::namespace_status(app, ctx).boxed(),
         RouteId::CompareValues => super::routes::compare::compare(app, ctx, body).boxed(),
+        RouteId::ManagedKeys => super::routes::compare::list_managed_keys(app, ctx).boxed(),
+        RouteId::RecordManagedKeys => super::routes::compare::record_managed_keys(app, ctx, body).boxed(),
         RouteId::Projection => projection::read(app, ctx).boxed(),
         RouteId::Publications => publications::list(app, ctx).boxed(),
         RouteId::Follow => watch::open_for_operator(app, ctx).boxed(),

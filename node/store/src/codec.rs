@@ -98,6 +98,7 @@ pub enum Kind {
     IdempotencyRecord = 42,
     Comment = 43,
     SettingsRecord = 44,
+    ManagedKeys = 45,
     SnapshotManifest = 32,
     Identity = 33,
     /// The durability floor: a lower bound on the entries and vote that this node has acknowledged.

@@ -58,6 +58,7 @@
 //! | `state` | 44 | digest of the API key's token, name | index: API keys by token digest |
 //! | `state` | 45 | subtree, 00, submit index u64, request ID | index: open requests of a subtree, by age |
 //! | `state` | 46 | request ID, 00, number u64 | `Comment` |
+//! | `state` | 47 | path, 00, name of a `ConfigSet` | `ManagedKeys` |
 //! | `history` | 20 | path, 00, key, 00, number u64 | `Version` |
 //! | `audit` | 30 | index u64, seq u32 | `AuditEvent` |
 //! | `audit` | 31 | subtree, 00, index u64, seq u32 | index: audit events of a subtree, by time |
@@ -123,6 +124,7 @@ pub const IDEMPOTENCY_BY_EXPIRY_PREFIX: u8 = 0x43;
 pub const API_KEYS_BY_HASH_PREFIX: u8 = 0x44;
 pub const OPEN_REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x45;
 const COMMENTS_PREFIX: u8 = 0x46;
+const MANAGED_KEYS_PREFIX: u8 = 0x47;
 pub const VERSIONS_PREFIX: u8 = 0x20;
 pub const AUDIT_EVENTS_PREFIX: u8 = 0x30;
 pub const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;
@@ -291,6 +293,15 @@ pub fn target_health_key(namespace: &NamespacePath, target: &str) -> Vec<u8> {
         .push_segment(namespace.as_str())
         .push_str(target)
         .build()
+}
+
+/// Key prefix of the rows of all `ConfigSet`s of `namespace`.
+pub(crate) fn managed_keys_prefix(namespace: &NamespacePath) -> Vec<u8> {
+    Key::new(MANAGED_KEYS_PREFIX).push_segment(namespace.as_str()).build()
+}
+
+pub(crate) fn managed_keys_key(namespace: &NamespacePath, set: &str) -> Vec<u8> {
+    Key(managed_keys_prefix(namespace)).push_str(set).build()
 }
 
 pub fn idempotency_record_key(key: Digest) -> Vec<u8> {

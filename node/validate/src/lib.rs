@@ -315,6 +315,7 @@ impl Validator {
             | Command::IssueApiKey(_)
             | Command::RevokeApiKey(_)
             | Command::RecordDelivery(_)
+            | Command::RecordManagedKeys(_)
             | Command::RecoverCluster(_)
             | Command::CompareReplicas(_)
             | Command::ReportPullRequestCheck(_)

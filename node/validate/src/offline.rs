@@ -204,11 +204,17 @@ impl Cluster {
         }))
     }
 
+    /// Whether `namespace` has a value of its own for `key`.
+    pub fn has_value(&self, namespace: &NamespacePath, key: &ConfigKey) -> bool {
+        let Ok(live) = self.state.live_head(namespace, key);
+        live.is_some()
+    }
+
     /// Marks `key` as final. Returns `false` if `namespace` has no value of its own for it.
     pub fn mark_final(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<bool, Rejection> {
-        let Ok(Some(_)) = self.state.live_head(namespace, key) else {
+        if !self.has_value(namespace, key) {
             return Ok(false);
-        };
+        }
         self.run(Command::DescribeEntry(UpdateEntryMetadata {
             actor: self.admin(),
             namespace: namespace.clone(),

@@ -2,9 +2,9 @@
 //! for the latest edit proceed.
 
 use confman_api::config_set::{NewEdit, WriteKind, keys_to_prune, request_name};
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ClusterId, ConfigKey, Timestamp};
 use confman_api::setting_name::show_keys;
-use confman_api::stamp::RequesterStatement;
+use confman_api::stamp::{RequesterStatement, StampedUser};
 use confman_crds::{ConfigNamespace, ConfigSet, ConfigSetEdit, PublishRequestSpec};
 use confman_translate::config_set;
 use confman_translate::projection::is_deployed;
@@ -24,6 +24,13 @@ const EDIT_POINTER: &str = "/spec/edit";
 /// The API server may cut a warning after 256 characters, and the advice comes last.
 const MAX_KEY_LIST_BYTES: usize = 120;
 
+/// Who made an edit, for which cluster, and when.
+struct Author {
+    user: StampedUser,
+    cluster_id: ClusterId,
+    time: Timestamp,
+}
+
 fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(Option<ConfigSet>, ConfigSet), Denial> {
     let raw = require_object(request.object)?;
     check_object_depth(raw)?;
@@ -38,15 +45,17 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     validate("spec", &new.spec)?;
     let username = &request.user_info.username;
     let kind = config_set::find_write_kind(stored.as_ref(), &new, username, signer::now())?;
-    if let Some(stored) = stored.as_ref().filter(|_| !matches!(kind, WriteKind::Unchanged))
-        && let Some(warning) = not_pruned_warning(&admission.lookup, stored, &new).await
-    {
-        request.warning.get_or_init(|| warning);
+    if !matches!(kind, WriteKind::Unchanged) {
+        let warnings = edit_warnings(&admission.lookup, stored.as_ref(), &new).await;
+        request.warnings.lock().extend(warnings);
     }
-    let edit = match kind {
-        WriteKind::Unchanged => stored.and_then(|stored| stored.spec.edit),
-        WriteKind::Empty => None,
-        WriteKind::Edit(edit) => Some(stamp_edit(admission, request, &new, edit).await?),
+    let edit = match (kind, stored) {
+        (WriteKind::Unchanged, Some(stored)) if is_renewal(&stored, &new) => {
+            Some(renew_edit(admission, request, &stored, &new).await?)
+        }
+        (WriteKind::Unchanged, stored) => stored.and_then(|stored| stored.spec.edit),
+        (WriteKind::Empty, _) => None,
+        (WriteKind::Edit(edit), _) => Some(stamp_edit(admission, request, &new, edit).await?),
     };
     Ok(match edit {
         edit if edit == new.spec.edit => Vec::new(),
@@ -61,55 +70,118 @@ async fn stamp_edit(
     set: &ConfigSet,
     edit: NewEdit,
 ) -> Result<ConfigSetEdit, Denial> {
-    let name = set.metadata.name.as_deref().unwrap_or(&request.name);
-    if name.is_empty() {
+    if set.metadata.name.as_deref().unwrap_or(&request.name).is_empty() {
         return Err(Denial::invalid("metadata.generateName: give the ConfigSet a name"));
     }
-    let replaced = edit.replaced.clone();
-    let spec = config_set::build_request_spec(&set.spec, edit);
+    let spec = config_set::build_request_spec(&set.spec, edit.clone());
     let cluster = admission.lookup.cluster_for_request(request, &spec).await?;
-    let nonce = signer::generate_nonce()?;
-    let statement = RequesterStatement {
+    let author = Author {
         user: signer::to_stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
-        kubernetes_namespace: request.namespace.clone(),
-        name: request_name(name, &nonce),
-        spec_digest: config_set::request_digest(&spec)?,
-        nonce,
         time: signer::now(),
     };
-    let terms = spec.terms();
-    let deletes = spec.changes.into_iter().filter(|change| change.operation == "Delete");
     Ok(ConfigSetEdit {
-        requested_by: translate::to_requested_by(&admission.signer.attach_mac(statement, request.dry_run)?),
-        reason: spec.reason,
-        contributors: spec.on_behalf_of,
-        deletes: deletes.map(|change| change.key).collect(),
-        replaced,
-        ..ConfigSetEdit::default().with_terms(terms)
+        renewals: set.spec.prune.then_some(0),
+        ..attach_stamp(admission, request, set, edit, author)?
     })
 }
 
-/// Warns if an edit overwrites drifted keys, or has a `publishAt` that has passed.
-pub(super) fn edit_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
-    if request.resource.resource != "configsets" {
-        return Vec::new();
+/// Whether the write only counts up `spec.edit.renewals`, and sets the deletions.
+fn is_renewal(stored: &ConfigSet, new: &ConfigSet) -> bool {
+    let (Some(before), Some(after)) = (&stored.spec.edit, &new.spec.edit) else {
+        return false;
+    };
+    let mut renewed = stored.spec.clone();
+    renewed.edit = Some(ConfigSetEdit {
+        renewals: before.renewals.and_then(|count| count.checked_add(1)),
+        deletes: after.deletes.clone(),
+        ..before.clone()
+    });
+    after.renewals.is_some() && renewed.prune && renewed == new.spec
+}
+
+/// Stamps the stored edit again for the operator, with the deletions that it asks for. Only the operator knows the other
+/// sets, and a commit changes them one after another. The author, the values and the time stay.
+async fn renew_edit(
+    admission: &Admission,
+    request: &AdmissionRequest<'_>,
+    stored: &ConfigSet,
+    new: &ConfigSet,
+) -> Result<ConfigSetEdit, Denial> {
+    let (user, namespace, target) = (&request.user_info, &request.namespace, &stored.spec.namespace_ref.name);
+    let may_manage = admission
+        .lookup
+        .is_authorized(user, "manage", "confignamespaces", namespace, target);
+    if !may_manage.await? {
+        return Err(Denial::forbidden(
+            "spec.edit: only the operator renews an edit; leave it out",
+        ));
     }
-    let (Ok((stored, new)), now) = (parse_old_and_new(request), signer::now()) else {
-        return Vec::new();
+
+    let (Some(edit), Some(wanted)) = (config_set::stamped_edit(stored), &new.spec.edit) else {
+        return Err(Denial::invalid("spec.edit: it is not the stamp of these values"));
     };
-    let mut warnings = Vec::from_iter(stored.as_ref().and_then(|stored| overwrite_warning(stored, &new)));
-    warnings.extend(config_set::past_schedule(&new.spec, now).map(|at| {
-        format!(
+    let name = request_name(&request.name, &wanted.requested_by.nonce);
+    let stamp = translate::requester_stamp(&wanted.requested_by, namespace, &name)?;
+    let stamp = admission.signer.verify_mac(stamp)?;
+    if admission.signer.has_expired(&stamp.key_id) {
+        return Err(Denial::invalid("spec.edit: its stamp has expired"));
+    }
+
+    let edit = NewEdit {
+        deletes: wanted.deletes.clone(),
+        terms: edit.terms.without_past_schedule(signer::now()),
+        ..edit
+    };
+    let RequesterStatement {
+        user, cluster_id, time, ..
+    } = stamp.statement;
+    Ok(ConfigSetEdit {
+        renewals: wanted.renewals,
+        ..attach_stamp(admission, request, stored, edit, Author { user, cluster_id, time })?
+    })
+}
+
+/// Stamps `edit` with a new nonce, which names its request.
+fn attach_stamp(
+    admission: &Admission,
+    request: &AdmissionRequest<'_>,
+    set: &ConfigSet,
+    edit: NewEdit,
+    author: Author,
+) -> Result<ConfigSetEdit, Denial> {
+    let spec = config_set::build_request_spec(&set.spec, edit.clone());
+    let nonce = signer::generate_nonce()?;
+    let statement = RequesterStatement {
+        user: author.user,
+        cluster_id: author.cluster_id,
+        kubernetes_namespace: request.namespace.clone(),
+        name: request_name(set.metadata.name.as_deref().unwrap_or(&request.name), &nonce),
+        spec_digest: config_set::edit_digest(&spec)?,
+        nonce,
+        time: author.time,
+    };
+    Ok(ConfigSetEdit {
+        requested_by: translate::to_requested_by(&admission.signer.attach_mac(statement, request.dry_run)?),
+        reason: edit.reason,
+        contributors: edit.contributors,
+        deletes: edit.deletes,
+        replaced: edit.replaced,
+        ..ConfigSetEdit::default().with_terms(spec.terms())
+    })
+}
+
+/// Warns if an edit overwrites drifted keys, leaves dropped keys live, or has a `publishAt` that has passed.
+async fn edit_warnings(lookup: &ApiServerLookup, stored: Option<&ConfigSet>, new: &ConfigSet) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if let Some(stored) = stored {
+        warnings.extend(overwrite_warning(stored, new));
+        warnings.extend(not_pruned_warning(lookup, stored, new).await);
+    }
+    if let Some(at) = config_set::past_schedule(&new.spec, signer::now()) {
+        warnings.push(format!(
             "spec.publishAt: {at} has passed, so this edit is published on approval; set a later time, or remove it"
-        )
-    }));
-    let is_edit = || {
-        let written = config_set::find_write_kind(stored.as_ref(), &new, &request.user_info.username, now);
-        matches!(written, Ok(WriteKind::Edit(_)))
-    };
-    if warnings.is_empty() || !is_edit() {
-        return Vec::new();
+        ));
     }
     warnings
 }

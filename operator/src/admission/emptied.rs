@@ -2,6 +2,7 @@
 //!
 //! If a manifest changes `flags: {x: true}` to `flags: {}`, the API server removes the last member and leaves `null`.
 
+use confman_api::json::pointer_token;
 use kube::core::admission::Operation;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
@@ -59,7 +60,7 @@ fn repair_members(parent: &str, stored: &Value, members: &mut Map<String, Value>
         let Some(before) = stored.get(name).filter(|before| before.is_object()) else {
             return true;
         };
-        let pointer = format!("{parent}/{}", name.replace('~', "~0").replace('/', "~1"));
+        let pointer = format!("{parent}{}", pointer_token(name));
         if let Value::Object(inner) = value {
             repair_members(&pointer, before, inner, emptied);
         } else if value.is_null() {

@@ -141,9 +141,9 @@ impl ApiServerLookup {
                 // names no field manager, and relies on the denial to report a misspelt name.
                 Err(missing) if missing.is_conflict() && request.field_manager().is_some() => {
                     let cluster = self.find_only_cluster(&request.namespace).await?.ok_or(missing)?;
-                    request.warning.get_or_init(|| {
-                        format!("spec.namespaceRef.name: there is no ConfigNamespace {name} yet; this waits for it")
-                    });
+                    request.warnings.lock().push(format!(
+                        "spec.namespaceRef.name: there is no ConfigNamespace {name} yet; this waits for it"
+                    ));
                     return TargetCluster::from_cluster(&cluster);
                 }
                 found => found?,

@@ -198,18 +198,19 @@ fn check_separation_of_duties(
     decision: Decision,
 ) -> Result<(), Denial> {
     let is_requester = requester_username(object) == Some(user.username.as_str());
+    let subject = Principal::from_kubernetes_username(&user.username).to_string();
+    let mut co_authors = object.spec.on_behalf_of.iter();
+    let is_co_author = co_authors.any(|name| *name == user.username || *name == subject);
     match decision {
         Decision::Withdraw if !is_requester => Err(Denial::forbidden("only the requester withdraws a request")),
         Decision::Approve | Decision::Reject if is_requester => Err(Denial::forbidden(format!(
             "{} submitted this change; nobody reviews their own request, somebody else must",
             user.username
         ))),
-        Decision::Approve | Decision::Reject if object.spec.on_behalf_of.contains(&user.username) => {
-            Err(Denial::forbidden(format!(
-                "this change was made on behalf of {}; nobody reviews a request on their own behalf",
-                user.username
-            )))
-        }
+        Decision::Approve | Decision::Reject if is_co_author => Err(Denial::forbidden(format!(
+            "this change was made on behalf of {}; nobody reviews a request on their own behalf",
+            user.username
+        ))),
         // A requester or contributor may publish or undo a change that others have approved.
         Decision::Withdraw | Decision::Approve | Decision::Reject | Decision::Publish | Decision::Undo => Ok(()),
     }

@@ -2,11 +2,11 @@
 //! depth has been checked.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
 
 use confman_api::access_log::{self, Entry, Event};
 use confman_api::principal::Principal;
 use kube::core::admission::Operation;
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -48,9 +48,9 @@ pub struct AdmissionRequest<'a> {
     /// The options of the write, such as its `fieldManager`.
     #[serde(default)]
     pub options: Value,
-    /// A warning for the response that only a lookup could find.
+    /// The warnings for the response that its handler has found.
     #[serde(skip)]
-    pub(super) warning: OnceLock<String>,
+    pub(super) warnings: Mutex<Vec<String>>,
 }
 
 impl AdmissionRequest<'_> {

@@ -285,13 +285,12 @@ async fn handle_review(
     if let Err(denial) = &result {
         denial.log(&request);
     }
-    extra_warnings.extend(config_set::edit_warnings(&request));
+    extra_warnings.append(&mut request.warnings.lock());
     extra_warnings.extend(confman_cluster::root_admins_warning(&request));
     extra_warnings.extend(confman_cluster::restore_warning(&request));
     extra_warnings.extend(confman_cluster::certificates_warning(&request));
     extra_warnings.extend(config_namespace::expired_freeze_warning(&request));
     extra_warnings.extend(config_namespace::rollout_warnings(&request));
-    extra_warnings.extend(request.warning.get().cloned());
     let mut warnings: Vec<&str> = publish_request::rounding_warnings(&request);
     warnings.extend(extra_warnings.iter().map(String::as_str));
     json_response(&response_json(&request.uid, &result, &warnings))

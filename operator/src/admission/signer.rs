@@ -112,15 +112,15 @@ impl Signer {
     /// Re-signs a verified stamp with the current key, since clusters may have retired the original key. A stamp whose
     /// key has expired is returned unchanged.
     pub(super) fn sign_with_current_key<S: Statement>(&self, verified: Signed<S>) -> Result<Signed<S>, Denial> {
-        let is_expired = self
-            .keys
-            .read()
-            .find_by_id(&verified.key_id)
-            .is_none_or(|pair| pair.is_expired(now()));
-        if is_expired {
+        if self.has_expired(&verified.key_id) {
             return Ok(verified);
         }
         self.sign(verified.statement, false)
+    }
+
+    pub(super) fn has_expired(&self, key_id: &str) -> bool {
+        let keys = self.keys.read();
+        keys.find_by_id(key_id).is_none_or(|pair| pair.is_expired(now()))
     }
 
     /// Returns the vouchers for `cluster_id`: statements in which one stamp key signs another, so that the cluster can

@@ -4,6 +4,8 @@
 mod execute;
 mod model;
 mod observe;
+mod order;
+mod ownership;
 mod plan;
 mod status;
 
@@ -11,9 +13,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman_crds::{CONFIG_SET_LABEL, ConfigNamespace};
-use futures::StreamExt as _;
+use futures::channel::mpsc;
+use futures::{StreamExt as _, TryStreamExt as _};
+use kube::runtime::WatchStreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
-use kube::runtime::reflector::ObjectRef;
+use kube::runtime::reflector::{self, ObjectRef};
+use kube::runtime::watcher::{Event, watcher};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
@@ -35,7 +40,23 @@ const LIST_PAGE_SIZE: u32 = 10;
 /// Builds the controller, which caches only a summary of each `ConfigSet`, without its values.
 pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
-    Controller::new(context.watched_api(client), config).trigger_backoff(watches::ConstantBackoff)
+    let (sets, writer) = reflector::store::<ConfigSetSummary>();
+    let (sender, dependents) = mpsc::unbounded();
+    // These triggers come from the watch that fills the cache, so that a triggered set always finds the change there.
+    let cached = sets.clone();
+    let trigger_dependents = move |event: &Event<ConfigSetSummary>| {
+        if let Event::Apply(changed) | Event::Delete(changed) = event {
+            let affected = cached.state_filter(|set| set.is_sibling_of(changed) || order::may_wait_for(set, changed));
+            for set in watches::object_refs(&affected) {
+                // Sending fails only if the controller has stopped.
+                let _ = sender.unbounded_send(set);
+            }
+        }
+    };
+    let events = watcher(context.watched_api(client), config).reflect(writer);
+    Controller::for_stream(events.inspect_ok(trigger_dependents).applied_objects(), sets)
+        .reconcile_on(dependents)
+        .trigger_backoff(watches::ConstantBackoff)
 }
 
 pub async fn run(
@@ -64,20 +85,14 @@ pub async fn run(
                     || backoffs.retry_count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
-    // A change to a set also triggers the other sets of its namespace: when two list the same key, both must report the
-    // conflict.
-    let sets = controller.store();
-    let siblings =
-        move |changed: ConfigSetSummary| watches::object_refs(&sets.state_filter(|set| set.is_sibling_of(&changed)));
-    let paged_config = || watches::config().page_size(LIST_PAGE_SIZE);
+    let paged_config = watches::config().page_size(LIST_PAGE_SIZE);
     controller
         .watches(
             context.watched_api(client),
-            paged_config().labels(CONFIG_SET_LABEL),
+            paged_config.labels(CONFIG_SET_LABEL),
             owning_set,
         )
         .watches(context.watched_api(client), watches::config(), namespace_dependents)
-        .watches(context.watched_api(client), paged_config(), siblings)
         .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
@@ -112,10 +127,24 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     let Some((observed, client)) = observe::observe(summary, context).await? else {
         return Ok(Some(RESYNC_INTERVAL));
     };
-    let plan = plan::plan(&observed);
-    let published_before_withdrawal = execute::execute(&plan, &observed, client.as_ref(), context).await?;
+    let mut plan = plan::plan(&observed, true);
+    if let EditState::NeedsRenewal(deletes) = &plan.edit_state {
+        if execute::renew(&observed.set, deletes, context).await? {
+            // The new generation triggers the next reconcile.
+            return Ok(Some(RESYNC_INTERVAL));
+        }
+        plan = plan::plan(&observed, false);
+    }
+
+    let late_keys = execute::execute(&plan, &observed, client.as_ref(), context).await?;
+    let managed_keys = plan.ownership.keys_after(&observed, &plan.edit_state, late_keys);
+    let command = plan.ownership.to_command(&observed, &managed_keys);
+    if let Some((command, client)) = command.zip(client.as_ref()).filter(|_| observed.comparison.is_ok()) {
+        execute::record_keys(&command, client).await?;
+    }
+
     let old = observed.set.status.as_ref();
-    let mut new = status::compute_status(&observed, &plan, published_before_withdrawal, &conditions::now());
+    let mut new = status::compute_status(&observed, &plan, &managed_keys, &conditions::now());
     let current = observed.current_request.as_ref();
     let is_unconfirmed = matches!(plan.edit_state, EditState::Wait(_) | EditState::Lost(_));
     if is_unconfirmed && observed.earlier_cluster_id().is_some() {
@@ -131,11 +160,14 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     if let Some(event) = status::status_event(old, &new) {
         context.publish_event(&observed.set, event).await;
     }
+
+    if let EditState::AwaitsCommit(rest) = plan.edit_state {
+        return Ok(Some(rest));
+    }
     // The advice depends on the held `ConfigMap`s, and a set in backoff follows the changes of its `ConfigNamespace`.
     let is_held = observed.recovery.command.is_some() && matches!(plan.edit_state, EditState::Drifted(_));
-    // The event of a rival's deletion, as in a rename, can come before the cache has dropped it.
-    let has_rival = conditions::is_true(&new.conditions, "Conflict");
-    let is_waiting = is_unconfirmed || is_held || (has_rival && poll.is_none());
+    // A wait can also end with a change of a namespace, or of a set further along a circle.
+    let is_waiting = is_unconfirmed || is_held || plan.edit_state == EditState::AwaitsSuppliers;
     Ok((!is_waiting).then_some(poll.unwrap_or(RESYNC_INTERVAL)))
 }
 

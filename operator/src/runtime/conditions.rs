@@ -16,6 +16,7 @@ pub(crate) const STAMP_KEY_EXPIRES: &str = "StampKeyExpires";
 
 /// Messages are truncated to this length; Kubernetes allows 32 KiB.
 const MAX_MESSAGE_BYTES: usize = 4096;
+const MAX_NAMES_IN_MESSAGE: usize = 20;
 
 /// The types and statuses of the conditions that can give `kubectl get` its reason, most important first. `Ready` alone
 /// will not do: it is absent during a review, lest `helm --wait` time out, and a ready object can have a problem too.
@@ -99,6 +100,16 @@ pub fn merge(current: &[Condition], desired: &[ConditionSpec], generation: Optio
             last_transition_time: previous_time(new).unwrap_or_else(|| now.clone()),
         })
         .collect()
+}
+
+/// Lists the first few `names` for a message, and counts the others.
+pub(crate) fn format_list(names: impl IntoIterator<Item = String>) -> String {
+    let mut names = names.into_iter();
+    let first: Vec<_> = names.by_ref().take(MAX_NAMES_IN_MESSAGE).collect();
+    match names.count() {
+        0 => first.join(", "),
+        more => format!("{} and {more} more", first.join(", ")),
+    }
 }
 
 pub fn is_true(conditions: &[Condition], type_: &str) -> bool {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use confman_api::client::OperatorClient;
+use confman_api::cluster_version::Feature;
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::runtime::reflector::ObjectRef;
@@ -74,6 +75,10 @@ pub(crate) struct ClusterConnection {
 }
 
 impl ClusterConnection {
+    pub(crate) const fn has(&self, feature: Feature) -> bool {
+        self.cluster_version >= feature.version()
+    }
+
     /// Returns `self` if the cluster is at least at `version`, else a cause that names `feature`.
     pub(crate) fn require_version(self, version: u16, feature: &str) -> Result<Self, Cause> {
         check_version(self.cluster_version, version, feature).map(|()| self)

@@ -2,10 +2,11 @@
 
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{DIGEST, World, assert_denied};
 use confman_translate::{self as translate, config_set};
 use kube::ResourceExt as _;
-use kube::api::PostParams;
+use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 fn config_set_spec() -> Value {
@@ -53,6 +54,61 @@ async fn only_complete_last_edit_is_admitted_and_signed() {
         .set_status(&name, json!({"state": "PendingReview", "digest": DIGEST}))
         .await;
     assert_denied(world.add_review("bob", &name, json!({})).await, "last edit");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn operator_renews_an_edit_and_changes_nothing_else() {
+    let world = World::new().await;
+    let mut pruning = config_set_spec();
+    pruning["prune"] = json!(true);
+    for (name, spec) in [("app", pruning), ("keeping", config_set_spec())] {
+        world.create("ada", "configsets", name, spec).await.expect("ada edits");
+    }
+    let operator = world.operator_api::<ConfigSet>().await;
+    let first = operator.must_get("app").await.spec.edit.expect("it is stamped");
+    let renewal = json!({"spec": {"edit": {"renewals": 1, "deletes": ["debug"]}}});
+
+    let as_dan = world.api::<ConfigSet>("dan").await;
+    assert_denied(as_dan.merge("app", &renewal).await, "only the operator renews");
+    assert_denied(operator.merge("keeping", &renewal).await, "nothing but spec.edit");
+    for patch in [
+        json!({"spec": {"values": {"port": 1}}}),
+        json!({"spec": {"prune": false}}),
+        json!({"metadata": {"annotations": {"confman.io/resubmit": "1"}}}),
+        json!({"metadata": {"finalizers": ["example.com/keep"]}}),
+    ] {
+        assert_denied(operator.merge("app", &patch).await, "nothing but spec.edit");
+    }
+
+    let renewed = operator.merge("app", &renewal).await.expect("the operator renews");
+    let request = config_set::build_request(&renewed).expect("it is stamped");
+    assert_eq!(request.spec.keys().collect::<Vec<_>>(), ["debug", "host", "port"]);
+    let by = request.spec.requested_by.expect("a requester");
+    assert_eq!((by.username.as_str(), &by.time), ("ada", &first.requested_by.time));
+    assert_ne!(by.nonce, first.requested_by.nonce);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_that_admission_has_not_stamped_is_not_renewed() {
+    let world = World::new().await;
+    let mut spec = config_set_spec();
+    spec["prune"] = json!(true);
+    world.create("ada", "configsets", "app", spec).await.expect("ada edits");
+    world.bypass_webhook().await;
+    let forged = json!({"spec": {"edit": {"requestedBy": {"time": "2020-01-01T00:00:00.000Z"}}}});
+    let operator = world.operator_api::<ConfigSet>().await;
+    operator.merge("app", &forged).await.expect("no webhook checks it");
+
+    world.enable_webhook().await;
+    let renewal = json!({"spec": {"edit": {"renewals": 1}}});
+    let (dry_run, patch) = (PatchParams::default().dry_run(), Patch::Merge(&renewal));
+    eventually("admission refuses", async || {
+        match operator.patch("app", &dry_run, &patch).await {
+            Err(error) if error.to_string().contains("not written by admission") => Ok(()),
+            other => Err(other.map(drop)),
+        }
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,6 +10,7 @@ use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::World;
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use serde_json::{Value, json};
+use tokio::sync::Mutex;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::terminal::Terminal;
@@ -21,7 +22,7 @@ pub(crate) const OPS_API_KEY: &str = "confman_test_0123456789abcdef0123456789abc
 pub(crate) struct Cluster {
     pub(crate) world: World,
     pub(crate) nodes: LocalNodes,
-    _operator: AbortOnDropHandle<anyhow::Result<()>>,
+    operator: Mutex<AbortOnDropHandle<anyhow::Result<()>>>,
 }
 
 impl Cluster {
@@ -72,7 +73,7 @@ impl Cluster {
         Self {
             world,
             nodes,
-            _operator: operator,
+            operator: Mutex::new(operator),
         }
     }
 
@@ -81,6 +82,13 @@ impl Cluster {
         mark_pod_ready(&self.world).await;
         let clusters = self.world.api::<ConfmanCluster>("admin").await;
         clusters.wait_condition(NAME, "Ready", "True").await;
+    }
+
+    /// Ends the operator wherever it is, as a crash would, and starts another.
+    pub(crate) async fn restart_operator(&self) {
+        let mut operator = self.operator.lock().await;
+        operator.abort();
+        *operator = self.world.run_operator_for(&self.world, &self.nodes, true).await;
     }
 
     pub(crate) fn terminal(&self) -> Terminal {
@@ -134,7 +142,7 @@ impl Cluster {
         Self {
             world,
             nodes,
-            _operator: operator,
+            operator: Mutex::new(operator),
         }
     }
 }

@@ -14,6 +14,7 @@ mod failures;
 mod governance;
 mod imports;
 mod inheritance;
+mod laws;
 mod leaving;
 mod login;
 mod moving;

@@ -2,6 +2,7 @@
 
 mod agreement;
 mod api_server;
+mod pruning;
 mod skipped;
 
 use std::fs::{self, File};

@@ -4,13 +4,13 @@
 //! Admission stamps the request for the edit that `find_write_kind` returns, and the operator creates it with
 //! `build_request`. The plugin uses the same functions for `diff -f` and `render`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::config_set::{
     self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReportedStatus, StoredConfigSet, StoredEdit, WriteKind,
 };
 use confman_api::digest::Digest;
-use confman_api::ids::Timestamp;
+use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::internal::{RequestSpec, RequestState};
 use confman_api::publish_request::{Terms, spec_digest};
 use confman_api::setting_name::to_stored;
@@ -172,6 +172,29 @@ pub fn not_pruned_message(keys: &str) -> String {
     format!("still live, but not in the spec: {keys}. Set spec.prune to true to request the deletion")
 }
 
+/// Names the `keys` of the deleted `set`, which no other set continues.
+pub fn abandoned_message(set: &str, keys: &str) -> String {
+    format!(
+        "still live, although ConfigSet {set} was deleted: {keys}. To request the deletion, apply {set} with spec.prune and no values"
+    )
+}
+
+/// Tells the author of an edit that the sets to which its `keys` move wait for it in turn.
+pub fn no_safe_order_message(keys: &str) -> String {
+    format!(
+        "no order is safe, because the sets that take over these keys need this edit first: {keys}. Keep the keys here for now, \
+         and remove them in a later commit"
+    )
+}
+
+/// Whether `lower` inherits the values of `upper`, if the paths in `isolated` have `inherit: false`.
+pub fn inherits(lower: &NamespacePath, upper: &NamespacePath, isolated: &BTreeSet<NamespacePath>) -> bool {
+    let mut between = lower
+        .self_and_ancestor_strs()
+        .take_while(|path| *path != upper.as_str());
+    lower.is_below(upper) && !between.any(|path| isolated.contains(path))
+}
+
 /// Returns the drifted keys that applying `spec` would reset, although it does not edit their values; see
 /// [`rules::overwritten_keys`]. The values are parsed only if a key has drifted.
 pub fn overwritten_keys<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<&'a str> {
@@ -193,7 +216,10 @@ pub fn classify_write(
     Ok(match find_write_kind(stored, new, username, now)? {
         WriteKind::Unchanged => WriteEffect::Unchanged,
         WriteKind::Empty => WriteEffect::Empty,
-        WriteKind::Edit(edit) => WriteEffect::Edit(Box::new(build_request_spec(&new.spec, edit))),
+        WriteKind::Edit(edit) => match build_request_spec(&new.spec, edit) {
+            spec if spec.changes.is_empty() => WriteEffect::Empty,
+            spec => WriteEffect::Edit(Box::new(spec)),
+        },
     })
 }
 
@@ -260,20 +286,32 @@ pub fn request_digest(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
     request_spec(spec).map(|spec| spec_digest(&spec))
 }
 
-/// Builds the request for the last edit of `set`. Returns `None` unless the edit's stamp matches the current values.
-pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
-    let (name, edit) = (set.metadata.name.clone()?, set.spec.edit.as_ref()?);
-    let requested = NewEdit {
+/// Returns the digest that the stamp of an edit covers. An edit without any change has no request, and only names its author.
+pub fn edit_digest(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
+    if spec.changes.is_empty() {
+        return Ok(Digest::ZERO);
+    }
+    request_digest(spec)
+}
+
+/// Returns the last edit of `set` as it was stamped. `None` unless the stamp matches the current values.
+pub fn stamped_edit(set: &ConfigSet) -> Option<NewEdit> {
+    let edit = set.spec.edit.as_ref()?;
+    let stamped = NewEdit {
         deletes: edit.deletes.clone(),
         reason: edit.reason.clone(),
         contributors: edit.contributors.clone(),
+        replaced: edit.replaced.clone(),
         terms: terms::parse(&edit.terms()).ok()?,
-        ..NewEdit::default()
     };
-    let spec = build_request_spec(&set.spec, requested);
-    if request_digest(&spec).ok()?.to_string() != edit.requested_by.spec_digest {
-        return None;
-    }
+    let digest = edit_digest(&build_request_spec(&set.spec, stamped.clone())).ok()?;
+    (digest.to_string() == edit.requested_by.spec_digest).then_some(stamped)
+}
+
+/// Builds the request for the last edit of `set`. Returns `None` unless the edit's stamp matches the current values.
+pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
+    let (name, edit) = (set.metadata.name.clone()?, set.spec.edit.as_ref()?);
+    let spec = Some(build_request_spec(&set.spec, stamped_edit(set)?)).filter(|spec| !spec.changes.is_empty())?;
     let request_name = rules::request_name(&name, &edit.requested_by.nonce);
     let spec = PublishRequestSpec {
         requested_by: Some(edit.requested_by.clone()),

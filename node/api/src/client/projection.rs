@@ -8,7 +8,7 @@ use reqwest::Method;
 use super::transport::ClientRequest;
 use super::watch::Watch;
 use super::{ClientError, OperatorClient};
-use crate::internal::{CommandResponse, Items, Outcome};
+use crate::internal::{CommandResponse, Items, ManagedKeys, Outcome, RecordManagedKeys};
 use crate::projection::{
     CompareRequest, CompareResponse, FailedRollout, NamespaceStatus, Projection, ProjectionQuery, Publication,
 };
@@ -123,6 +123,19 @@ impl OperatorClient {
     /// Returns the keys whose live values differ from the expected ones. Linearizable.
     pub async fn compare_values(&self, body: &CompareRequest) -> Result<CompareResponse, ClientError> {
         self.write(Method::POST, "/internal/v1/compare", body).await
+    }
+
+    /// Lists the keys that each `ConfigSet` of `namespace` manages, from cluster version 9 on. Linearizable.
+    pub async fn list_managed_keys(&self, namespace: &NamespacePath) -> Result<Vec<ManagedKeys>, ClientError> {
+        let list: Items<ManagedKeys> = self
+            .get(format!("/internal/v1/managed-keys?namespace={namespace}"))
+            .await?;
+        Ok(list.items)
+    }
+
+    /// Idempotent.
+    pub async fn record_managed_keys(&self, body: &RecordManagedKeys) -> Result<CommandResponse<Outcome>, ClientError> {
+        self.write(Method::PUT, "/internal/v1/managed-keys", body).await
     }
 
     /// Watches every change in the cluster, without values, starting after the event `from` or else now.

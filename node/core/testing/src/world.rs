@@ -364,7 +364,7 @@ pub fn changes_governed_state(applied: &Transition) -> bool {
     !is_upkeep && applied.changes.iter().any(|change| !is_bookkeeping(change))
 }
 
-/// Returns `true` for changes that are not audited: idempotency records and webhook deliveries.
+/// Returns `true` for changes that are not audited: idempotency records, webhook deliveries and managed keys.
 fn is_bookkeeping(change: &Change) -> bool {
     matches!(
         change,
@@ -373,5 +373,7 @@ fn is_bookkeeping(change: &Change) -> bool {
             | Change::PutDelivery(_)
             | Change::DeleteDelivery { .. }
             | Change::PutTargetHealth(_)
+            | Change::PutManagedKeys(_)
+            | Change::DeleteManagedKeys { .. }
     )
 }

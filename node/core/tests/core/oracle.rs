@@ -122,6 +122,7 @@ impl Oracle {
             | Command::IssueApiKey(_)
             | Command::RevokeApiKey(_)
             | Command::RecordDelivery(_)
+            | Command::RecordManagedKeys(_)
             | Command::NoteRotation(_)
             | Command::PublishHeld(_)
             | Command::UndoRequest(_)

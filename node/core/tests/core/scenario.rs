@@ -426,6 +426,7 @@ fn format_result(applied: &Transition, events: &[audit::AuditAction]) -> String 
         Ok(Outcome::ApiKeyRevoked { name }) => format!("revoked {name}"),
         Ok(Outcome::DeliveryRecorded) => "delivery recorded".to_owned(),
         Ok(Outcome::DeployRecorded) => "deploy recorded".to_owned(),
+        Ok(Outcome::ManagedKeysRecorded) => "keys recorded".to_owned(),
         Ok(Outcome::RotationNoted) => "rotation noted".to_owned(),
         Ok(Outcome::ClusterRecovered { cluster_id }) => format!("recovered {cluster_id}"),
         Ok(Outcome::RolloutMoved { .. }) => "moved".to_owned(),

@@ -131,12 +131,21 @@ pub async fn read_cluster_status(app: &App) -> Result<Response<Body>, Problem> {
         return Err(Problem::from_rejection(Rejection::ClusterNotInitialised));
     };
     let pending = projection::pending_governance(state, cluster.governance_request.as_ref());
+    let namespaces = state.namespaces();
+    let orphans = namespaces.values().filter(|namespace| is_orphaned(namespace));
     reply::json(&ClusterGovernanceStatus {
+        orphaned_paths: orphans.map(|namespace| namespace.path.clone()).collect(),
         governance: ClusterGovernance::in_force(&cluster, &root),
         governance_stamp: cluster.governance_stamp,
         cluster_version: cluster.version,
         pending: pending.map_err(|error| storage_problem(&error))?,
     })
+}
+
+/// Whether `namespace` still grants the roles that a deleted object has declared.
+fn is_orphaned(namespace: &ConfigNamespace) -> bool {
+    let was_declared = namespace.governance_stamp.is_some() && !namespace.path.is_root();
+    was_declared && namespace.claim.is_none() && !namespace.settings.governance.roles.is_empty()
 }
 
 pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {

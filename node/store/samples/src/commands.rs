@@ -9,10 +9,10 @@ use confman_core::proposal::{
     AddComment, AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DecideRollout,
     DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, DeployedValue, DismissApproval,
     FailedRollout, GovernCluster, IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishDeploy,
-    PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverAdmins, RecoverCluster,
-    RegisterStampKey, ReleaseNamespace, ResetTime, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry,
-    RolloutDecision, RolloutStep, SetIdentity, SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata,
-    WithdrawCause, WithdrawDeploy, WithdrawRequest,
+    PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecordManagedKeys,
+    RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace, ResetTime, RetireStampKey, Review,
+    ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision, RolloutStep, SetIdentity, SubmitRequest, UndoRollout,
+    UndoWrite, UpdateEntryMetadata, WithdrawCause, WithdrawDeploy, WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -56,6 +56,10 @@ pub fn commands() -> Vec<(&'static str, Command)> {
             key: stamp_key(),
         }),
     };
+    let record_keys = RecordManagedKeys {
+        record: crate::managed_keys(),
+        replaces: vec!["old-checkout".to_owned()],
+    };
     let release = ReleaseNamespace {
         path: path("/teams/payments"),
         claim: claim(),
@@ -67,6 +71,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         ("register-stamp-key", Command::RegisterStampKey(register)),
         ("declare-namespace", Command::DeclareNamespace(declare_namespace())),
         ("release-namespace", Command::ReleaseNamespace(release)),
+        ("record-managed-keys", Command::RecordManagedKeys(record_keys)),
         ("submit-request", Command::SubmitRequest(submit_request())),
         ("submit-change-set", Command::SubmitRequest(submit_change_set())),
         (

@@ -558,6 +558,15 @@ pub fn api_key() -> ApiKeyRecord {
     }
 }
 
+pub fn managed_keys() -> confman_core::managed_keys::ManagedKeys {
+    confman_core::managed_keys::ManagedKeys {
+        namespace: draft().namespace,
+        set: "checkout".to_owned(),
+        keys: [draft().key].into(),
+        is_emptied: true,
+    }
+}
+
 pub fn comment() -> Comment {
     Comment {
         request_id: request_id("request-1"),

@@ -4,6 +4,7 @@ use confman_core::api_key::ApiKeyRecord;
 use confman_core::comment::Comment;
 use confman_core::entry::Draft;
 use confman_core::idempotency::IdempotencyRecord;
+use confman_core::managed_keys::ManagedKeys;
 use confman_core::settings_diff::SettingsRecord;
 use confman_core::state::StoredSchema;
 use confman_core::webhook::{Delivery, TargetHealth};
@@ -33,6 +34,7 @@ documents! {
     Comment, "comment";
     Draft, "draft";
     IdempotencyRecord, "idempotency";
+    ManagedKeys, "managedKeys";
     SettingsRecord, "settings";
     StoredSchema, "schema";
     Delivery, "delivery";

@@ -222,6 +222,10 @@ impl View<Overlay> {
                 let key = keys::target_health_key(&health.namespace, health.target.as_str());
                 self.put(key, &*health);
             }
+            Change::PutManagedKeys(record) => {
+                self.put(keys::managed_keys_key(&record.namespace, &record.set), &*record)
+            }
+            Change::DeleteManagedKeys { namespace, set } => self.delete_row(keys::managed_keys_key(&namespace, &set)),
             Change::PutIdempotency(record) => {
                 self.put_index_row(keys::idempotency_expiry_index_key(record.ends_at, record.key));
                 self.put(keys::idempotency_record_key(record.key), &*record);

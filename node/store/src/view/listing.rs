@@ -6,13 +6,14 @@ use confman_core::api_key::ApiKeyRecord;
 use confman_core::cluster::StampKey;
 use confman_core::entry::{ConfigEntry, Draft, Version};
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::managed_keys::ManagedKeys;
 use confman_core::state::StateView as _;
 use confman_core::webhook::Delivery;
 
 use super::SnapshotView;
 use super::rows::{RowSource as _, View, config_key_from_row};
 use crate::codec::LiveRow;
-use crate::generation::{ReadError, decode_row};
+use crate::generation::{ReadError, StateRecord, decode_row};
 use crate::keys::{self, Family};
 
 /// A row size that uses up any budget. A scan callback returns it to end the page.
@@ -315,8 +316,17 @@ impl SnapshotView<'_> {
     }
 
     pub fn list_stamp_keys(&self) -> Result<Vec<StampKey>, ReadError> {
+        self.list_small_table(vec![keys::STAMP_KEYS_PREFIX])
+    }
+
+    /// Lists the records of the `ConfigSet`s of `namespace`, by name.
+    pub fn list_managed_keys(&self, namespace: &NamespacePath) -> Result<Vec<ManagedKeys>, ReadError> {
+        self.list_small_table(keys::managed_keys_prefix(namespace))
+    }
+
+    fn list_small_table<R: StateRecord>(&self, prefix: Vec<u8>) -> Result<Vec<R>, ReadError> {
         let mut found = Vec::new();
-        let scan = RangeScan::for_prefix(Family::State, vec![keys::STAMP_KEYS_PREFIX]);
+        let scan = RangeScan::for_prefix(Family::State, prefix);
         self.scan(scan, &mut PageBudget::for_items(usize::MAX), |key, bytes| {
             found.push(decode_row(key, bytes)?);
             Ok(0)

@@ -63,6 +63,7 @@ fn stem(kind: Kind) -> &'static str {
         Kind::AuditHead => "audit-head",
         Kind::AppliedSpec => "applied-spec",
         Kind::Comment => "comment",
+        Kind::ManagedKeys => "managed-keys",
         Kind::SettingsRecord => "settings-record",
         Kind::Draft => "draft",
         Kind::StoredSchema => "stored-schema",
@@ -329,6 +330,7 @@ fn check_rows(golden: &mut Golden) {
 fn check_other_rows(golden: &mut Golden) {
     golden.check("", &draft());
     golden.check("", &confman_store_samples::comment());
+    golden.check("", &confman_store_samples::managed_keys());
     let settings = SettingsRecord {
         index: 258,
         seq: 3,

@@ -256,6 +256,8 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::GovernCluster
         | RouteId::ClusterStanding
         | RouteId::CompareValues
+        | RouteId::ManagedKeys
+        | RouteId::RecordManagedKeys
         | RouteId::Projection
         | RouteId::Publications
         | RouteId::RolloutState

@@ -26,7 +26,7 @@ use crate::controllers::governance::{
 use crate::error::{Error, with_causes};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::reason::{Cause, Reason};
-use crate::runtime::conditions::ConditionSpec;
+use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::signing::StampSigner;
 
@@ -34,6 +34,8 @@ use crate::runtime::signing::StampSigner;
 pub(super) const GOVERNANCE_PENDING: &str = "GovernancePending";
 /// Condition type: the governance in effect differs from the spec.
 pub(super) const GOVERNANCE_DIFFERS: &str = "GovernanceDiffers";
+/// Condition type: config namespaces still grant roles although their objects were deleted.
+pub(super) const ORPHANED_PATHS: &str = "OrphanedPaths";
 
 /// What to do about the governance fields of the spec.
 #[derive(Clone, Debug, PartialEq)]
@@ -279,6 +281,16 @@ impl GovernanceResult {
             .into_iter()
             .chain([identity_rules])
             .chain(identity::review_off_condition(&self.live))
+            .chain(self.orphaned_paths_condition())
+    }
+
+    fn orphaned_paths_condition(&self) -> Option<ConditionSpec> {
+        let paths = conditions::format_list(self.live.orphaned_paths.iter().map(ToString::to_string));
+        let message = format!(
+            "these paths still grant roles, although their ConfigNamespace was deleted: {paths}. Apply one with that path \
+             and the roles that should stay, or delete the path as docs/resources/config-namespace.md says"
+        );
+        (!paths.is_empty()).then(|| Reason::ObjectDeleted.with(message).condition(ORPHANED_PATHS, "True"))
     }
 
     fn is_review_off(&self) -> bool {
@@ -376,6 +388,7 @@ mod tests {
     fn result_with_stamp(active_stamp: Option<Digest>) -> GovernanceResult {
         GovernanceResult {
             live: ClusterGovernanceStatus {
+                orphaned_paths: Vec::new(),
                 governance: governance_with_admins(&["ann"]),
                 governance_stamp: active_stamp,
                 pending: None,

@@ -8,7 +8,7 @@ use confman_crds::{ConfmanCluster, ConfmanClusterStatus, Member, REVIEW_OFF};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::Resource as _;
 
-use super::governance::{GOVERNANCE_DIFFERS, GOVERNANCE_PENDING, GovernanceResult};
+use super::governance::{GOVERNANCE_DIFFERS, GOVERNANCE_PENDING, GovernanceResult, ORPHANED_PATHS};
 use super::identity::IDENTITY_RULES;
 use super::members::{has_quorum, most_current_status};
 use super::model::{ClusterPhase, ExecutionResult, Observed, Plan};
@@ -67,7 +67,14 @@ pub(super) fn compute_status(
     if governance.is_none() {
         // Governance could not be read, so keep its previous conditions.
         let is_governance = |condition: &&Condition| {
-            [GOVERNANCE_PENDING, GOVERNANCE_DIFFERS, IDENTITY_RULES, REVIEW_OFF].contains(&condition.type_.as_str())
+            [
+                GOVERNANCE_PENDING,
+                GOVERNANCE_DIFFERS,
+                IDENTITY_RULES,
+                ORPHANED_PATHS,
+                REVIEW_OFF,
+            ]
+            .contains(&condition.type_.as_str())
         };
         conditions.extend(old.conditions.iter().filter(is_governance).cloned());
     }

@@ -1,14 +1,17 @@
-//! The execute step: creates, withdraws and deletes the `PublishRequest`s of a `ConfigSet`.
+//! The execute step: creates, withdraws and deletes the `PublishRequest`s of a `ConfigSet`, renews its edit, and
+//! records its keys.
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::RequestId;
-use confman_api::internal::{Outcome, RequestState, WithdrawCause, WithdrawRequest};
-use confman_crds::{CONFIG_SET_LABEL, PublishRequest};
-use kube::api::PostParams;
+use confman_api::internal::{Outcome, RecordManagedKeys, RequestState, WithdrawCause, WithdrawRequest};
+use confman_crds::{CONFIG_SET_LABEL, ConfigSet, PublishRequest};
+use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Resource as _, ResourceExt as _};
+use serde_json::json;
 
 use super::model::{EditState, Observed, Plan, RequestRef};
-use crate::error::Error;
+use crate::error::{Error, is_outage, with_causes};
+use crate::names::FIELD_MANAGER;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::Context;
 use crate::runtime::deletion;
@@ -46,6 +49,39 @@ pub(super) async fn execute(
         created.map_err(Error::kubernetes("create the PublishRequest"))?;
     }
     Ok(published_before_withdrawal)
+}
+
+/// Has admission stamp the latest edit again, so that it prunes `deletes`. Returns `false` if admission refuses, or is too old.
+pub(super) async fn renew(set: &ConfigSet, deletes: &[String], context: &Context) -> Result<bool, Error> {
+    let Some(edit) = &set.spec.edit else {
+        return Ok(false);
+    };
+    let patch = json!({
+        "metadata": {"resourceVersion": set.resource_version()},
+        "spec": {"edit": {"renewals": edit.renewals.map(|count| count + 1), "deletes": deletes}},
+    });
+    let api = context.namespaced_api::<ConfigSet>(&set.namespace().unwrap_or_default());
+    let params = PatchParams::apply(FIELD_MANAGER);
+    match api.patch(&set.name_any(), &params, &Patch::Merge(patch)).await {
+        Ok(renewed) => Ok(renewed
+            .spec
+            .edit
+            .is_some_and(|it| it.requested_by.nonce != edit.requested_by.nonce)),
+        Err(error) if is_outage(&error) => Err(Error::kubernetes("renew the edit")(error)),
+        Err(error) => {
+            tracing::warn!(
+                config_set = set.name_any(),
+                error = with_causes(&error),
+                "an edit was not renewed"
+            );
+            Ok(false)
+        }
+    }
+}
+
+pub(super) async fn record_keys(command: &RecordManagedKeys, client: &OperatorClient) -> Result<(), Error> {
+    let recorded = client.record_managed_keys(command).await;
+    recorded.map(drop).map_err(Error::node("record the managed keys"))
 }
 
 /// Withdraws a request in the cluster. If it turns out to be published already, returns the keys that it changed.

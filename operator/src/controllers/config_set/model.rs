@@ -1,18 +1,21 @@
 //! Types that the `ConfigSet` controller's steps share, and accessors for a `PublishRequest`'s status.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use confman_api::ids::ConfigKey;
-use confman_api::internal::RequestState;
+use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_api::internal::{ManagedKeys, RequestState};
 use confman_api::projection::CompareResponse;
 use confman_crds::{ConfigSet, ConfigSetStatus, Projection, PublishRequest, Terms};
 use confman_translate::FieldError;
-use confman_translate::projection::is_deployed;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
+use super::order::Supplier;
+use super::ownership::Ownership;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
+use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
 
 /// The input of the planner: a `ConfigSet`, its requests, and the comparison with the live values.
@@ -29,16 +32,18 @@ pub(super) struct Observed {
     pub(super) previous_request: Option<PublishRequest>,
     /// The cached requests of all earlier edits, newest first.
     pub(super) earlier_requests: Vec<Arc<RequestSummary>>,
-    /// The keys, listed now or published earlier by this set, whose live values differ from the spec; or why the
-    /// comparison failed.
+    /// The keys whose live values differ from the spec, or why the comparison failed. It includes the live keys that the
+    /// set may have to prune.
     pub(super) comparison: Result<CompareResponse, Cause>,
-    /// Maps each key that another `ConfigSet` lists for the same namespace to the name of one such set.
-    pub(super) keys_of_other_sets: BTreeMap<String, String>,
+    /// The other sets of the same `ConfigNamespace`, by name.
+    pub(super) siblings: Vec<Arc<ConfigSetSummary>>,
+    /// What the nodes have recorded for all sets of the namespace. `None` before cluster version 9, and for a temporary set.
+    pub(super) records: Option<Vec<ManagedKeys>>,
+    /// The sets that have yet to publish a key that the latest edit prunes.
+    pub(super) suppliers: Vec<Supplier>,
     /// The path that the `ConfigNamespace` has now, if its cluster can be reached.
-    pub(super) path: Option<String>,
+    pub(super) path: Option<NamespacePath>,
     pub(super) projections: Vec<Projection>,
-    /// The keys that were published from elsewhere while `current_request` has been open.
-    pub(super) outdated_keys: Vec<ConfigKey>,
     pub(super) recovery: Recovery,
     pub(super) now: jiff::Timestamp,
 }
@@ -73,18 +78,84 @@ impl Observed {
     }
 
     /// Returns the path that the last edit was published to, and the present one, if they differ.
-    pub(super) fn changed_path(&self) -> Option<(&String, &String)> {
-        let earlier = self.published_status()?.published_path.as_ref();
-        earlier.zip(self.path.as_ref()).filter(|(earlier, now)| earlier != now)
+    pub(super) fn changed_path(&self) -> Option<(&str, &str)> {
+        let (earlier, now) = (self.published_status()?.published_path.as_deref()?, self.path.as_ref()?);
+        (earlier != now.as_str()).then_some((earlier, now.as_str()))
     }
 
-    /// Whether the set has dropped `key`, which is still live and has not moved to another set or to deploys.
-    pub(super) fn is_left_live(&self, key: &str) -> bool {
-        let mut differing = self.comparison.iter().flat_map(|comparison| &comparison.differing);
-        !self.has_key(key)
-            && !self.keys_of_other_sets.contains_key(key)
-            && !is_deployed(&self.projections, key)
-            && differing.any(|live| live.as_str() == key)
+    /// The keys that the latest edit prunes.
+    pub(super) fn deletes(&self) -> &[String] {
+        self.set.spec.edit.as_ref().map_or(&[], |edit| &edit.deletes)
+    }
+
+    /// Those of [`Self::deletes`] that still have a value.
+    pub(super) fn live_deletes(&self) -> Vec<String> {
+        let differing = self.comparison.iter().flat_map(|comparison| &comparison.differing);
+        let deletes: BTreeSet<_> = self.deletes().iter().map(String::as_str).collect();
+        let live = differing.filter(|key| deletes.contains(key.as_str()));
+        live.map(ToString::to_string).collect()
+    }
+
+    pub(super) fn edited_at(&self) -> Option<jiff::Timestamp> {
+        self.set.spec.edit.as_ref()?.requested_by.time.parse().ok()
+    }
+
+    /// Whether the latest edit has been published, or its values were live.
+    pub(super) fn was_live(&self) -> bool {
+        self.published_status().is_some() || self.current_request.as_ref().is_some_and(is_published)
+    }
+
+    /// Returns the last known state of the latest edit's request. `None` until a node has accepted that request, which
+    /// checks the editor's role.
+    pub(super) fn request_state(&self) -> Option<&str> {
+        let name = &self.desired_request.as_ref()?.metadata.name;
+        let status = self.set.status.as_ref().filter(|status| status.request == *name);
+        let current = self.current_request.as_ref().and_then(stored_state);
+        current.or_else(|| status?.request_state.as_deref())
+    }
+
+    /// The differing keys that were written from elsewhere after the latest edit, so that its author has not seen them.
+    pub(super) fn overtaken_keys(&self) -> Vec<String> {
+        let (Ok(comparison), Some(edited_at)) = (&self.comparison, self.edited_at()) else {
+            return Vec::new();
+        };
+        let is_own = |id: &RequestId| {
+            let mut own = self.earlier_requests.iter().map(|request| &request.metadata);
+            own.any(|metadata| metadata.uid.as_deref() == Some(id.as_str()))
+        };
+        // A time in the future comes from a wrong clock, and a resubmit could not get past it.
+        let since_edit = edited_at.as_millisecond() + 1..=self.now.as_millisecond();
+        let writes = comparison.last_writes.iter();
+        let later = writes.filter(|(_, write)| since_edit.contains(&write.at.as_millis()));
+        let foreign = later.filter(|(_, write)| !write.request_id.as_ref().is_some_and(is_own));
+        foreign.map(|(key, _)| key.to_string()).collect()
+    }
+
+    /// Whether another set keeps `key` live for good.
+    pub(super) fn is_listed_elsewhere(&self, key: &str) -> bool {
+        self.siblings
+            .iter()
+            .any(|other| other.is_permanent() && other.lists(key))
+    }
+
+    /// Whether another set that still exists answers for `key`.
+    pub(super) fn is_recorded_elsewhere(&self, key: &str) -> bool {
+        let mut others = self
+            .records
+            .iter()
+            .flatten()
+            .filter(|record| self.has_sibling(&record.set));
+        ConfigKey::parse(key).is_ok_and(|key| others.any(|record| record.keys.contains(&key)))
+    }
+
+    pub(super) fn is_of_deleted_set(&self, record: &ManagedKeys) -> bool {
+        self.set.metadata.name.as_ref() != Some(&record.set) && !self.has_sibling(&record.set)
+    }
+
+    fn has_sibling(&self, name: &str) -> bool {
+        self.siblings
+            .iter()
+            .any(|other| other.metadata.name.as_deref() == Some(name))
     }
 
     pub(super) fn has_key(&self, key: &str) -> bool {
@@ -117,8 +188,16 @@ pub(super) enum EditState {
     Lost(Vec<String>),
     /// The edit was published to the first path, and the `ConfigNamespace` now has the second.
     PathChanged(String, String),
-    /// The edit would prune these keys, which another `ConfigSet` lists.
+    /// The edit must be stamped again, to prune these keys.
+    NeedsRenewal(Vec<String>),
+    /// The edit would prune these keys, which another `ConfigSet` lists, and cannot be renewed.
     PruneConflict(Vec<String>),
+    /// The edit prunes, and waits this much longer for the other objects of its commit.
+    AwaitsCommit(Duration),
+    /// The edit prunes keys that [`Observed::suppliers`] have yet to publish.
+    AwaitsSuppliers,
+    /// These keys were written from elsewhere while the edit waited.
+    Overtaken(Vec<String>),
     /// The edit's request must be created.
     NeedsRequest,
     /// The edit's request exists and has not been published.
@@ -136,6 +215,7 @@ pub(super) struct RequestRef {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Plan {
     pub(super) edit_state: EditState,
+    pub(super) ownership: Ownership,
     /// Open requests that are no longer needed.
     pub(super) withdraw: BTreeSet<RequestRef>,
     /// Finished requests beyond the history limit.

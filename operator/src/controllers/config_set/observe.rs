@@ -3,22 +3,24 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use confman_api::client::OperatorClient;
+use confman_api::client::{ClientError, OperatorClient};
+use confman_api::cluster_version::Feature;
+use confman_api::config_set::KeyValues;
 use confman_api::ids::{ConfigKey, RequestId};
-use confman_api::internal::{PublishRequestView, RequestState};
+use confman_api::internal::{ManagedKeys, RequestState};
 use confman_api::projection::{CompareRequest, CompareResponse};
-use confman_api::setting_name::to_stored;
-use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
 use confman_translate::config_set;
 use kube::runtime::reflector::ObjectRef;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::model::{Observed, Recovery, changed_keys, is_final, is_published};
+use super::model::{Observed, Recovery, changed_keys, is_published};
+use super::order::{Supplier, Tree};
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
-use crate::reason::{Cause, Reason};
+use crate::reason::Reason;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
+use crate::runtime::caches::stores::Stores;
 use crate::runtime::connect::{self, ClusterConnection};
 use crate::runtime::context::Context;
 
@@ -51,45 +53,98 @@ pub(super) async fn observe(
     let desired = config_set::desired_values(&set.spec);
     let connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
     let connection = connection.and_then(|connection| connection.require_version(2, "a ConfigSet"));
-    let comparison = match (&connection, &desired) {
-        (Ok(connection), Ok(desired)) => {
-            compare_live_values(&set, previous_request.as_ref(), desired, connection).await?
-        }
-        (Err(cause), _) => Err(cause.clone()),
-        (Ok(_), Err(error)) => Err(Reason::InvalidSpec.with(error.to_string())),
-    };
-    let mut keys_of_other_sets = BTreeMap::new();
     let mut siblings = context.stores().sets.state_filter(|other| other.is_sibling_of(summary));
     siblings.sort_by_key(|other| other.name_any());
-    for other in siblings {
-        keys_of_other_sets.extend(other.keys().map(|key| (to_stored(key).into_owned(), other.name_any())));
-    }
     let reference = ObjectRef::new(&set.spec.namespace_ref.name).within(&namespace);
     let target = context.stores().namespaces.get(&reference);
     let mut observed = Observed {
         recovery: observe_recovery(target.as_deref(), connection.as_ref().ok()),
-        path: connection.as_ref().ok().map(|connection| connection.path.to_string()),
-        projections: target.map(|it| it.spec.projections.clone()).unwrap_or_default(),
-        outdated_keys: Vec::new(),
-        keys: desired.map(|values| values.into_keys().collect()),
+        path: connection.as_ref().ok().map(|connection| connection.path.clone()),
+        projections: target.iter().flat_map(|it| it.spec.projections.clone()).collect(),
+        keys: desired
+            .as_ref()
+            .map(|values| values.keys().cloned().collect())
+            .map_err(Clone::clone),
         set,
         desired_request,
         current_request,
         previous_request,
         earlier_requests,
-        comparison,
-        keys_of_other_sets,
+        comparison: Ok(CompareResponse::default()),
+        siblings,
+        records: None,
+        suppliers: Vec::new(),
         now: jiff::Timestamp::now(),
     };
-    if observed.comparison.is_ok()
-        && let (Ok(connection), Some(request)) = (&connection, &observed.current_request)
-        && (observed.earlier_cluster_id().is_some() || !is_final(request))
-        && let Some(view) = Box::pin(read_from_nodes(connection, request)).await?
-    {
-        observed.recovery.has_published_request = view.state == RequestState::Published;
-        observed.outdated_keys = outdated_keys(view);
+
+    observed.comparison = match (&connection, &desired) {
+        (Ok(connection), Ok(desired)) => match Box::pin(read_nodes(&mut observed, desired, connection)).await {
+            Ok(compared) => Ok(compared),
+            Err(error) if error.is_transient() => Err(Reason::ClusterUnavailable.with(with_causes(&error))),
+            Err(error) => return Err(Error::node("compare with the live values")(error)),
+        },
+        (Err(cause), _) => Err(cause.clone()),
+        (Ok(_), Err(error)) => Err(Reason::InvalidSpec.with(error.to_string())),
+    };
+    if let Some(target) = target {
+        observed.suppliers = find_suppliers(&observed, summary, &target, context.stores());
     }
     Ok(Some((observed, connection.ok().map(|connection| connection.client))))
+}
+
+/// Adds what the nodes know about the set to `observed`, and returns the comparison with the live values.
+async fn read_nodes(
+    observed: &mut Observed,
+    desired: &KeyValues,
+    connection: &ClusterConnection,
+) -> Result<CompareResponse, ClientError> {
+    let (client, namespace) = (&connection.client, connection.path.clone());
+    let is_permanent = observed.set.spec.standby.is_none() && observed.set.spec.expires_after.is_none();
+    if is_permanent && connection.has(Feature::ManagedKeys) {
+        observed.records = Some(client.list_managed_keys(&namespace).await?);
+    }
+
+    // The status of the request may still be that of an earlier cluster.
+    let uid = observed.current_request.as_ref().and_then(PublishRequest::uid);
+    let id = uid.and_then(|uid| RequestId::parse(&uid).ok());
+    if let Some(id) = id.filter(|_| observed.earlier_cluster_id().is_some()) {
+        let request = client.get_publish_request(&id).await?;
+        observed.recovery.has_published_request = request.is_some_and(|it| it.state == RequestState::Published);
+    }
+
+    let mut expected: BTreeMap<_, _> = prunable_keys(observed).map(|key| (key, None)).collect();
+    expected.extend(desired.iter().map(|(key, value)| (key.clone(), Some(value.digest()))));
+    client.compare_values(&CompareRequest { namespace, expected }).await
+}
+
+/// The keys that the set may answer for. Each is expected to be absent unless it is listed, and so differs while it is live.
+fn prunable_keys(observed: &Observed) -> impl Iterator<Item = ConfigKey> {
+    let in_status = observed.set.status.iter().flat_map(|status| &status.published_keys);
+    let newly_published = observed.previous_request.iter().filter(|request| is_published(request));
+    let names = in_status
+        .chain(observed.deletes())
+        .cloned()
+        .chain(newly_published.flat_map(changed_keys));
+
+    let is_own = |record: &ManagedKeys| observed.set.metadata.name.as_ref() == Some(&record.set);
+    let records = observed.records.iter().flatten();
+    let records = records.filter(move |record| is_own(record) || observed.is_of_deleted_set(record));
+    let recorded = records.flat_map(|record| record.keys.iter().cloned());
+    names.filter_map(|key| ConfigKey::parse(&key).ok()).chain(recorded)
+}
+
+fn find_suppliers(
+    observed: &Observed,
+    summary: &ConfigSetSummary,
+    target: &ConfigNamespace,
+    stores: &Stores,
+) -> Vec<Supplier> {
+    let deletes = observed.live_deletes();
+    if deletes.is_empty() || observed.was_live() {
+        return Vec::new();
+    }
+    let sets = stores.sets.state();
+    Tree::around(target, &stores.namespaces.state(), &sets).suppliers(summary, &deletes)
 }
 
 fn observe_recovery(target: Option<&ConfigNamespace>, connection: Option<&ClusterConnection>) -> Recovery {
@@ -102,26 +157,6 @@ fn observe_recovery(target: Option<&ConfigNamespace>, connection: Option<&Cluste
         has_published_request: false,
         command: cluster.filter(|_| is_held).map(|cluster| cluster.recover_command()),
     }
-}
-
-/// The status of `request` does not list its outdated keys, and may still be that of an earlier cluster.
-async fn read_from_nodes(
-    connection: &ClusterConnection,
-    request: &PublishRequest,
-) -> Result<Option<PublishRequestView>, Error> {
-    let uid = request.uid().unwrap_or_default();
-    let id = RequestId::parse(&uid).map_err(|_| Error::Incomplete("usable uid"))?;
-    let found = connection.client.get_publish_request(&id).await;
-    found.map_err(Error::node("read the request"))
-}
-
-fn outdated_keys(view: PublishRequestView) -> Vec<ConfigKey> {
-    let Some(review) = view.review.filter(|_| !view.state.is_final()) else {
-        return Vec::new();
-    };
-    let has_newer_version = review.last_version.is_some_and(|last| last != view.base_version);
-    let single_key = view.key.filter(|_| has_newer_version);
-    review.outdated_keys.into_iter().chain(single_key).collect()
 }
 
 async fn get_request(
@@ -138,34 +173,4 @@ async fn get_request(
     // Ignore a request that does not refer to this set. Anyone can create a request with this name, but only the
     // operator can set `configSetRef`.
     Ok(found.filter(|found| found.spec.config_set_ref.as_ref().map(|set| &set.name) == set.metadata.name.as_ref()))
-}
-
-/// Has the cluster compare the digests of the `desired` values with the live ones. A key that the set published earlier
-/// but no longer lists is expected to be absent, so it differs for as long as it is live.
-async fn compare_live_values(
-    set: &ConfigSet,
-    previous_request: Option<&PublishRequest>,
-    desired: &BTreeMap<ConfigKey, ConfigValue>,
-    connection: &ClusterConnection,
-) -> Result<Result<CompareResponse, Cause>, Error> {
-    let published = set.status.iter().flat_map(|status| &status.published_keys);
-    let deletes = set.spec.edit.iter().flat_map(|edit| &edit.deletes);
-    let newly_published = previous_request
-        .filter(|request| is_published(request))
-        .map(changed_keys);
-    let unlisted = published
-        .chain(deletes)
-        .chain(newly_published.iter().flatten())
-        .filter_map(|key| ConfigKey::parse(key).ok());
-    let mut expected: BTreeMap<_, _> = unlisted.map(|key| (key, None)).collect();
-    expected.extend(desired.iter().map(|(key, value)| (key.clone(), Some(value.digest()))));
-    let body = CompareRequest {
-        namespace: connection.path.clone(),
-        expected,
-    };
-    match connection.client.compare_values(&body).await {
-        Ok(compared) => Ok(Ok(compared)),
-        Err(error) if error.is_transient() => Ok(Err(Reason::ClusterUnavailable.with(with_causes(&error)))),
-        Err(error) => Err(Error::node("compare with the live values")(error)),
-    }
 }

@@ -1,20 +1,31 @@
 //! The plan step: decides whether the latest edit needs a request, and which requests to withdraw or delete.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use confman_api::projection::CompareResponse;
+use confman_api::internal::RequestState;
 use confman_crds::PublishRequest;
+use jiff::SignedDuration;
 use kube::ResourceExt;
 
-use super::model::{EditState, Observed, Plan, RequestRef, is_final, is_published, stored_state};
+use super::model::{EditState, Observed, Plan, RequestRef, is_final};
+use super::ownership::Ownership;
 use crate::reason::Reason;
+use crate::request_state;
 
 /// How many finished requests of earlier edits are kept, in addition to those that can still be undone. Older ones
 /// remain only in the audit log.
 const REQUEST_HISTORY_LIMIT: usize = 3;
+/// How long an edit that prunes waits for the other objects of its commit, which may take over its keys. Without a
+/// review, or with an approved pull request, nothing else would hold it back.
+const COMMIT_GRACE: SignedDuration = SignedDuration::from_secs(5);
+/// Ends a series of renewals that two sets might otherwise cause each other.
+const MAX_RENEWALS: i32 = 32;
 
-pub(super) fn plan(observed: &Observed) -> Plan {
-    let state = edit_state(observed);
+/// `may_renew` is false after admission has refused to renew the edit.
+pub(super) fn plan(observed: &Observed, may_renew: bool) -> Plan {
+    let ownership = Ownership::of(observed);
+    let state = edit_state(observed, &ownership, may_renew);
     let (finished, open): (Vec<_>, Vec<_>) = observed.earlier_requests.iter().partition(|request| request.is_final());
     // Withdraw the current request if its values are already live, or if it must not be published.
     let is_obsolete = matches!(state, EditState::Live | EditState::PruneConflict(_));
@@ -30,6 +41,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         withdraw: open.chain(unneeded_open.map(request_ref)).collect(),
         delete: finished.map(|request| request_ref(request.as_ref())).collect(),
         edit_state: state,
+        ownership,
     }
 }
 
@@ -40,57 +52,138 @@ fn request_ref(request: &impl ResourceExt) -> RequestRef {
     }
 }
 
-fn edit_state(observed: &Observed) -> EditState {
-    let set = &observed.set;
-    let (keys, comparison) = match (&observed.keys, &observed.comparison) {
+fn edit_state(observed: &Observed, ownership: &Ownership, may_renew: bool) -> EditState {
+    let keys = match (&observed.keys, &observed.comparison) {
         (Err(error), _) => return EditState::Stall(Reason::InvalidSpec.with(error.to_string())),
         (Ok(_), Err(cause)) => return EditState::Wait(cause.clone()),
-        (Ok(keys), Ok(comparison)) => (keys, comparison),
+        (Ok(keys), Ok(_)) => keys,
     };
-    let differing = differing_keys(observed, comparison);
-    let Some(desired) = &observed.desired_request else {
-        return if !keys.is_empty() {
-            let message = "admission did not see who wrote these values; check that it runs, then resubmit";
-            EditState::Stall(Reason::NotStamped.with(message))
-        } else if differing.is_empty() {
-            EditState::Live
-        } else {
-            EditState::Drifted(differing)
-        };
-    };
-    let status = set.status.clone().unwrap_or_default();
-    let nonce = set.spec.edit.as_ref().map(|edit| &edit.requested_by.nonce);
-    let was_live =
-        status.published_edit.as_ref() == nonce || observed.current_request.as_ref().is_some_and(is_published);
-    let deletes = set.spec.edit.iter().flat_map(|edit| &edit.deletes);
-    let conflicting_prunes: Vec<_> = deletes
-        .filter(|key| observed.keys_of_other_sets.contains_key(*key))
-        .cloned()
-        .collect();
-    // Matching values count as `Live` only if a node accepted the request, which checks the editor's role. Otherwise
-    // someone without read access could guess values and watch `Ready` to confirm them.
-    let was_accepted = observed.current_request.as_ref().and_then(stored_state).is_some()
-        || (status.request == desired.metadata.name && status.request_state.is_some());
+    if observed.desired_request.is_none() && !keys.is_empty() {
+        let message = "admission did not see who wrote these values; check that it runs, then resubmit";
+        return EditState::Stall(Reason::NotStamped.with(message));
+    }
+    let differing = differing_keys(observed, ownership);
+    if may_renew && can_renew(observed, &differing) && needs_renewal(observed, ownership, &differing) {
+        return EditState::NeedsRenewal(ownership.dropped.iter().cloned().collect());
+    }
+
+    let was_live = observed.was_live() || observed.desired_request.is_none();
+    // Matching values count as `Live` only if a node accepted the request. Otherwise someone without read access could
+    // guess values and watch `Ready` to confirm them.
+    let was_accepted = observed.request_state().is_some();
     // A temporary edit needs its request even if its values are live, such as during an activation.
     if differing.is_empty() && (was_live || (was_accepted && !observed.is_temporary())) {
         EditState::Live
+    } else if observed.desired_request.is_none() {
+        EditState::Drifted(differing)
     } else if was_live && has_expired(observed) {
         EditState::Expired
     } else if let Some((earlier, now)) = observed.changed_path() {
-        EditState::PathChanged(earlier.clone(), now.clone())
+        EditState::PathChanged(earlier.to_owned(), now.to_owned())
     } else if was_live && is_lost(observed, &differing) {
         EditState::Lost(differing)
     } else if was_live {
         EditState::Drifted(differing)
-    } else if !conflicting_prunes.is_empty() {
-        EditState::PruneConflict(conflicting_prunes)
+    } else {
+        unpublished_state(observed, &differing)
+    }
+}
+
+fn unpublished_state(observed: &Observed, differing: &[String]) -> EditState {
+    let moved = moved_keys(observed);
+    let reported = observed.set.status.as_ref().and_then(|status| status.request.as_ref());
+    if !moved.is_empty() {
+        return EditState::PruneConflict(moved);
     } else if observed.current_request.is_some() {
-        EditState::Requested
-    } else if status.request == desired.metadata.name {
-        EditState::RequestDeleted
+        return EditState::Requested;
+    } else if reported
+        == observed
+            .desired_request
+            .as_ref()
+            .and_then(|it| it.metadata.name.as_ref())
+    {
+        return EditState::RequestDeleted;
+    } else if !may_have_waited(observed) {
+        return EditState::NeedsRequest;
+    }
+
+    // The nodes protect a hotfix only from requests that were open before it.
+    let overtaken = overtaken_keys(observed, differing);
+    if !overtaken.is_empty() {
+        EditState::Overtaken(overtaken)
+    } else if observed.suppliers.iter().any(|supplier| supplier.is_needed) {
+        EditState::AwaitsSuppliers
+    } else if let Some(rest) = rest_of_grace(observed) {
+        EditState::AwaitsCommit(rest)
+    } else if !observed.suppliers.is_empty() {
+        EditState::AwaitsSuppliers
     } else {
         EditState::NeedsRequest
     }
+}
+
+fn may_have_waited(observed: &Observed) -> bool {
+    let renewals = observed.set.spec.edit.as_ref().and_then(|edit| edit.renewals);
+    !observed.deletes().is_empty() || renewals > Some(0)
+}
+
+/// A stamp from the future, by a wrong clock, does not make the wait longer.
+fn rest_of_grace(observed: &Observed) -> Option<Duration> {
+    let age = observed.now.duration_since(observed.edited_at()?).abs();
+    let is_waiting = age < COMMIT_GRACE && !observed.live_deletes().is_empty();
+    is_waiting.then(|| (COMMIT_GRACE - age).unsigned_abs())
+}
+
+/// The keys that the latest edit would prune, although another set lists them.
+fn moved_keys(observed: &Observed) -> Vec<String> {
+    let deletes = observed.deletes().iter();
+    deletes
+        .filter(|key| observed.is_listed_elsewhere(key))
+        .cloned()
+        .collect()
+}
+
+fn overtaken_keys(observed: &Observed, differing: &[String]) -> Vec<String> {
+    let mut keys = observed.overtaken_keys();
+    keys.retain(|key| differing.binary_search(key).is_ok());
+    keys
+}
+
+/// Whether a new request for the latest edit would take back nobody's decision, such as a rejection or a hotfix.
+fn can_renew(observed: &Observed, differing: &[String]) -> bool {
+    let renewals = observed.set.spec.edit.as_ref().and_then(|edit| edit.renewals);
+    let state = request_state::parse(observed.request_state());
+    let was_turned_down = !observed.was_live() && state.is_some_and(RequestState::is_final);
+    observed.set.spec.prune
+        && renewals.is_some_and(|count| count < MAX_RENEWALS)
+        && !was_turned_down
+        && observed.earlier_cluster_id().is_none()
+        && observed.changed_path().is_none()
+        && overtaken_keys(observed, differing).is_empty()
+}
+
+/// Whether the stamp of the latest edit no longer fits what the other sets list.
+fn needs_renewal(observed: &Observed, ownership: &Ownership, differing: &[String]) -> bool {
+    let stamped: BTreeSet<_> = observed.deletes().iter().collect();
+    let is_unstamped = |key: &String| ownership.dropped.contains(key) && !stamped.contains(key);
+    if observed.was_live() {
+        // The request lists all keys, so it would also take back any drift.
+        return !differing.is_empty() && differing.iter().all(is_unstamped) && !observed.is_temporary();
+    }
+
+    let needs_to_wait = observed.suppliers.iter().any(|supplier| supplier.is_needed);
+    let is_open_too_early = observed.current_request.is_some() && needs_to_wait;
+    differing.iter().any(is_unstamped)
+        || !moved_keys(observed).is_empty()
+        || is_open_too_early
+        || has_missed_schedule(observed)
+}
+
+/// Whether `publishAt` has passed before the request could be opened. The nodes would refuse it.
+fn has_missed_schedule(observed: &Observed) -> bool {
+    let publish_at = observed.set.spec.edit.as_ref().and_then(|edit| edit.terms().publish_at);
+    let publish_at = publish_at.and_then(|time| time.parse::<jiff::Timestamp>().ok());
+    observed.request_state().is_none() && publish_at.is_some_and(|time| time <= observed.now)
 }
 
 /// Whether the keys differ because the cluster was restored or recreated. Drift that a backup has kept remains drift.
@@ -110,11 +203,18 @@ fn has_expired(observed: &Observed) -> bool {
     observed.is_temporary() && observed.current_request.as_ref().is_none_or(is_over)
 }
 
-/// Returns the keys whose value differs from the spec, including unlisted ones if the set prunes. Unless the set is
+/// Returns the sorted keys whose value differs from the spec, including dropped ones if the set prunes. Unless the set is
 /// temporary itself, a temporary value counts as the one that it returns to.
-fn differing_keys(observed: &Observed, comparison: &CompareResponse) -> Vec<String> {
-    // A key that another set lists has moved to that set, and is not pruned.
-    let is_pruned = |key: &str| observed.set.spec.prune && !observed.keys_of_other_sets.contains_key(key);
+fn differing_keys(observed: &Observed, ownership: &Ownership) -> Vec<String> {
+    let Ok(comparison) = &observed.comparison else {
+        return Vec::new();
+    };
+    // A key that the edit has deleted must stay deleted, unless another set has taken it over since.
+    let deletes: BTreeSet<_> = observed.deletes().iter().map(String::as_str).collect();
+    let stays_deleted =
+        |key: &str| deletes.contains(key) && !observed.is_listed_elsewhere(key) && !observed.is_recorded_elsewhere(key);
+    let is_pruned = |key: &str| observed.set.spec.prune && (ownership.dropped.contains(key) || stays_deleted(key));
+
     let mut differing: BTreeSet<_> = comparison.differing.iter().collect();
     if !observed.is_temporary() {
         for (key, returns_to_spec) in &comparison.temporary {
@@ -126,13 +226,13 @@ fn differing_keys(observed: &Observed, comparison: &CompareResponse) -> Vec<Stri
         }
     }
     let keys = differing.into_iter().map(ToString::to_string);
-    keys.filter(|key| observed.has_key(key) || is_pruned(key)).collect()
+    let mut keys: Vec<_> = keys.filter(|key| observed.has_key(key) || is_pruned(key)).collect();
+    keys.sort();
+    keys
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use confman_api::ids::ConfigKey;
     use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
     use serde_json::{Value, json};
@@ -158,13 +258,18 @@ mod tests {
             previous_request: None,
             earlier_requests: Vec::new(),
             comparison: Ok(serde_json::from_value(comparison).expect("a comparison")),
-            keys_of_other_sets: BTreeMap::new(),
+            siblings: Vec::new(),
+            records: None,
             path: None,
             projections: Vec::new(),
-            outdated_keys: Vec::new(),
+            suppliers: Vec::new(),
             recovery: Recovery::default(),
             now: jiff::Timestamp::UNIX_EPOCH,
         }
+    }
+
+    fn edit_state(observed: &Observed) -> EditState {
+        plan(observed, true).edit_state
     }
 
     #[test]
@@ -185,9 +290,9 @@ mod tests {
         let request = json!({"state": "Approved", "conditions": [ready]});
         let active = json!({"differing": [], "temporary": {"a": false}});
         let seen = observed(json!({"standby": "off"}), &request, active);
-        let planned = plan(&seen);
+        let planned = plan(&seen, true);
         assert!(planned.withdraw.is_empty(), "{planned:?}");
-        let status = compute_status(&seen, &planned, Vec::new(), &Time(seen.now));
+        let status = compute_status(&seen, &planned, &BTreeSet::new(), &Time(seen.now));
         assert!(conditions::is_true(&status.conditions, "Ready"), "{status:?}");
         assert_eq!(status.published_edit, None);
     }
@@ -213,7 +318,7 @@ mod tests {
     /// Stores the next status, and returns the reason and message of `Ready`.
     fn reconcile(seen: &mut Observed, differing: &[&str]) -> String {
         seen.comparison = Ok(serde_json::from_value(json!({"differing": differing})).expect("a comparison"));
-        let status = compute_status(seen, &plan(seen), Vec::new(), &Time(seen.now));
+        let status = compute_status(seen, &plan(seen, true), &BTreeSet::new(), &Time(seen.now));
         let mut stored = seen.set.status.insert(status).conditions.iter();
         let ready = stored.find(|found| found.type_ == "Ready").expect("a condition");
         format!("{}: {}", ready.reason, ready.message)

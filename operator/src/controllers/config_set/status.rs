@@ -1,33 +1,33 @@
 //! The status step for a `ConfigSet`. `Ready` is true while the live values equal the spec, apart from temporary ones,
 //! and while the last edit is on standby or has expired.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::ConfigKey;
 use confman_api::internal::RequestState;
-use confman_crds::{ConfigSetStatus, PULL_REQUEST_VERIFIED, PublishRequest};
-use confman_translate::config_set::not_pruned_message;
+use confman_crds::{ConfigSetStatus, PULL_REQUEST_VERIFIED, PendingKey, PublishRequest};
+use confman_translate::config_set::{abandoned_message, no_safe_order_message, not_pruned_message};
 use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
 
-use super::model::{EditState, Observed, Plan, changed_keys, find_condition, is_published, stored_state};
+use super::model::{EditState, Observed, Plan, find_condition, stored_state};
+use super::order::Supplier;
+use super::ownership::Ownership;
 use crate::controllers::governance::resubmit_commands;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
-use crate::runtime::conditions::{self, ConditionSpec};
+use crate::runtime::conditions::{self, ConditionSpec, format_list};
 use crate::runtime::context::EventSpec;
 
-const MAX_KEYS_IN_MESSAGE: usize = 20;
 /// Limit on the undo message that a condition quotes, so that the advice after it is not truncated.
 const MAX_UNDO_MESSAGE_BYTES: usize = 1024;
 
-/// Computes the new status. `published_before_withdrawal` has the keys of requests that were published before they
-/// could be withdrawn.
+/// Computes the new status. The set now answers for `managed_keys`.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
-    published_before_withdrawal: Vec<String>,
+    managed_keys: &BTreeSet<String>,
     now: &Time,
 ) -> ConfigSetStatus {
     let (set, edit_state) = (&observed.set, &plan.edit_state);
@@ -56,7 +56,9 @@ pub(super) fn compute_status(
         next.pull_requests = evidence.map(|(pulls, _)| pulls.clone()).unwrap_or_default();
         verification =
             evidence.and_then(|(_, conditions)| pull_request_condition(conditions, request_status.is_some()));
-        next.published_keys = published_keys(observed, edit_state, &old, published_before_withdrawal);
+        // Admission prunes these keys, so leave out those that are being handed over.
+        let is_own = |key: &&String| observed.has_key(key) || !observed.is_listed_elsewhere(key);
+        next.published_keys = managed_keys.iter().filter(is_own).cloned().collect();
         // Keep a drifted key listed until it matches again, even after a new edit, so that the next request's
         // `reason` can list the drifted keys that it overwrites.
         let differing = observed.comparison.iter().flat_map(|comparison| &comparison.differing);
@@ -64,8 +66,10 @@ pub(super) fn compute_status(
             .map(ConfigKey::as_str)
             .filter(|_| !matches!(edit_state, EditState::Live | EditState::Expired))
             .collect();
-        let outdated = observed.outdated_keys.iter().map(ToString::to_string);
-        let drifted: BTreeSet<_> = outdated.chain(next.drifted_keys).collect();
+        let is_open = next.request_state.is_some() && !observed.was_live();
+        let overtaken = observed.overtaken_keys().into_iter();
+        let overtaken = overtaken.filter(|key| is_open && (observed.has_key(key) || observed.deletes().contains(key)));
+        let drifted: BTreeSet<_> = overtaken.chain(next.drifted_keys).collect();
         next.drifted_keys = drifted
             .into_iter()
             .filter(|key| differing.contains(key.as_str()))
@@ -75,46 +79,48 @@ pub(super) fn compute_status(
     if is_lost || matches!(edit_state, EditState::Live | EditState::Expired | EditState::Drifted(_)) {
         let earlier = observed.earlier_cluster_id().filter(|_| is_lost);
         next.published_cluster_id = earlier.or(observed.recovery.cluster_id.as_ref()).cloned();
-        next.published_path.clone_from(&observed.path);
+        next.published_path = observed.path.as_ref().map(ToString::to_string);
         next.published_edit = set.spec.edit.as_ref().map(|edit| edit.requested_by.nonce.clone());
     }
-    if let EditState::Drifted(keys) = edit_state {
+    if let EditState::Drifted(keys) | EditState::Overtaken(keys) = edit_state {
         next.drifted_keys.clone_from(keys);
     }
     let mut desired = state_conditions(observed, edit_state, &next);
+    let is_stalled = desired.iter().any(|condition| condition.type_ == "Stalled");
+    next.pending_keys = pending_keys(observed, &next, is_stalled);
     desired.extend(conflict_condition(observed));
-    desired.extend(pruned_condition(observed, &next));
+    desired.extend(pruned_condition(observed, &plan.ownership));
     desired.extend(verification);
     next.observed_generation = set.metadata.generation;
     next.conditions = conditions::merge(&old.conditions, &desired, set.metadata.generation, now);
     next
 }
 
-/// Returns `status.publishedKeys`: the keys whose live value has come from this set or matched it, as long as it lists
-/// them or has left them live.
-fn published_keys(
-    observed: &Observed,
-    edit_state: &EditState,
-    old: &ConfigSetStatus,
-    published_before_withdrawal: Vec<String>,
-) -> Vec<String> {
-    let is_retained = |key: &&String| observed.has_key(key) || observed.is_left_live(key);
-    let mut keys: BTreeSet<String> = old.published_keys.iter().filter(is_retained).cloned().collect();
-    // A set that was renamed or recreated finds its values live already, and must still prune them.
-    if *edit_state == EditState::Live && !observed.is_temporary() {
-        let listed = observed.keys.iter().flatten().map(ToString::to_string);
-        keys.extend(listed.filter(|key| !observed.keys_of_other_sets.contains_key(key)));
-    }
-    // Add the keys of each published request only once, so that a key that was deleted since does not reappear.
-    let is_recorded = |request: &PublishRequest| {
-        old.request == request.metadata.name && request_state::is_published(old.request_state.as_deref())
+/// Returns `status.pendingKeys`, by which other sets know whether to wait for this one.
+fn pending_keys(observed: &Observed, status: &ConfigSetStatus, is_stalled: bool) -> BTreeMap<String, PendingKey> {
+    let nonce = observed.set.spec.edit.as_ref().map(|edit| &edit.requested_by.nonce);
+    let is_under_way = status.published_edit.as_ref() != nonce && !is_stalled;
+    // Until a node has checked the editor's role, the status must not tell whether a value was guessed right.
+    let comparison = observed.comparison.as_ref().ok();
+    let shown = comparison.filter(|_| observed.request_state().is_some());
+    let differing: Option<BTreeSet<_>> = shown.map(|it| it.differing.iter().map(ConfigKey::as_str).collect());
+    let is_absent = |key: &ConfigKey| match comparison {
+        Some(comparison) => comparison.absent.contains(key),
+        None => is_under_way && status.published_keys.binary_search(&key.to_string()).is_err(),
     };
-    let requests = observed.previous_request.iter().chain(&observed.current_request);
-    for request in requests.filter(|request| is_published(request) && !is_recorded(request)) {
-        keys.extend(changed_keys(request));
-    }
-    keys.extend(published_before_withdrawal);
-    keys.into_iter().collect()
+
+    let listed = || observed.keys.iter().flatten();
+    let edited = listed()
+        .map(ConfigKey::as_str)
+        .chain(observed.deletes().iter().map(String::as_str));
+    let changed = edited.filter(|key| is_under_way && differing.as_ref().is_none_or(|keys| keys.contains(key)));
+    let mut pending: BTreeMap<_, _> = changed.map(|key| (key.to_owned(), PendingKey::Change)).collect();
+    pending.extend(
+        listed()
+            .filter(|key| is_absent(key))
+            .map(|key| (key.to_string(), PendingKey::Add)),
+    );
+    pending
 }
 
 fn state_conditions(observed: &Observed, edit_state: &EditState, status: &ConfigSetStatus) -> Vec<ConditionSpec> {
@@ -145,7 +151,7 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
             Reason::Expired.with(message).ready()
         }
         (EditState::PruneConflict(keys), _) => {
-            let keys = format_key_list(keys.iter().cloned());
+            let keys = format_list(keys.iter().cloned());
             let message = format!(
                 "this edit would prune {keys}, which another ConfigSet lists. To continue without pruning, {resubmit_hint}"
             );
@@ -163,7 +169,7 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
             .stalled(),
         // The live values may be older than those of the applications, so they must not get into Git.
         (EditState::Drifted(keys), _) if let Some(advice) = recover_advice(observed) => {
-            let keys = format_key_list(keys.iter().cloned());
+            let keys = format_list(keys.iter().cloned());
             drifted_conditions(&Reason::ChangedElsewhere.with(format!("not as in the spec: {keys}. {advice}")))
         }
         (EditState::Drifted(keys), Some(current))
@@ -173,25 +179,37 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
             let message = format!(
                 "request {request} was {}. Not as in the spec: {}. To keep the live values, revert the edit. To try again, {resubmit_hint}",
                 truncate(&undone.message, MAX_UNDO_MESSAGE_BYTES),
-                format_key_list(keys.iter().cloned())
+                format_list(keys.iter().cloned())
             );
             drifted_conditions(&Reason::Undone.with(message))
         }
         (EditState::Drifted(keys), _) if !keys.iter().any(|key| observed.has_key(key)) => {
             let message = format!(
                 "still live, but not in the spec: {}. To prune, {resubmit_hint}",
-                format_key_list(keys.iter().cloned())
+                format_list(keys.iter().cloned())
             );
             Reason::NotPruned.with(message).stalled()
         }
         (EditState::Drifted(keys), _) => {
             let message = format!(
                 "changed from elsewhere: {}. To keep the live values, copy them into the spec. To replace them, {resubmit_hint}",
-                format_key_list(keys.iter().cloned())
+                format_list(keys.iter().cloned())
             );
             drifted_conditions(&Reason::ChangedElsewhere.with(message))
         }
-        (EditState::NeedsRequest, _) | (EditState::Requested, None) => submitting(),
+        (EditState::NeedsRequest | EditState::NeedsRenewal(_), _) | (EditState::Requested, None) => submitting(),
+        (EditState::AwaitsCommit(_), _) => {
+            let message = "this edit prunes, so it waits a few seconds for the rest of its commit";
+            Reason::Submitting.with(message).reconciling()
+        }
+        (EditState::AwaitsSuppliers, _) => supplier_conditions(&observed.suppliers),
+        (EditState::Overtaken(keys), _) => {
+            let message = format!(
+                "changed from elsewhere while this edit waited: {}. To replace the live values, {resubmit_hint}",
+                format_list(keys.iter().cloned())
+            );
+            Reason::Outdated.with(message).stalled()
+        }
         (EditState::RequestDeleted, _) => {
             let reason = match request_state::parse(status.request_state.as_deref()) {
                 Some(RequestState::Rejected) => Reason::Rejected,
@@ -203,6 +221,29 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
         }
         (EditState::Requested, Some(current)) => request_conditions(current, &resubmit_hint).unwrap_or_else(submitting),
     }
+}
+
+fn supplier_conditions(suppliers: &[Supplier]) -> Vec<ConditionSpec> {
+    let describe = |supplier: &Supplier| match &supplier.name {
+        Some(name) => format!("{} (in {name})", supplier.key),
+        None => format!("{} (in another Kubernetes namespace)", supplier.key),
+    };
+    let deadlocked = format_list(suppliers.iter().filter(|it| it.is_deadlocked).map(describe));
+    if !deadlocked.is_empty() {
+        return Reason::NoSafeOrder.with(no_safe_order_message(&deadlocked)).stalled();
+    }
+
+    let message = format!(
+        "this edit prunes keys that a ConfigSet above or below has yet to publish: {}. Its request opens after that. If that \
+         set is stuck, as on a final key, list the key here again or delete it with a PublishRequest",
+        format_list(suppliers.iter().map(describe))
+    );
+    // As during a review, tools must not time out while people decide.
+    let cause = Reason::WaitingForKeys.with(message);
+    vec![
+        cause.condition("Ready", "False"),
+        cause.condition("Approved", "Unknown"),
+    ]
 }
 
 fn resubmit_command(observed: &Observed) -> String {
@@ -217,12 +258,12 @@ fn recover_advice(observed: &Observed) -> Option<String> {
 }
 
 fn lost_message(observed: &Observed, keys: &[String], status: &ConfigSetStatus) -> String {
-    let keys = format_key_list(keys.iter().cloned());
+    let keys = format_list(keys.iter().cloned());
     let mut sentences = vec![format!(
         "the cluster was restored or recreated, and has lost what was published for: {keys}"
     )];
     if !status.drifted_keys.is_empty() {
-        let drifted = format_key_list(status.drifted_keys.iter().cloned());
+        let drifted = format_list(status.drifted_keys.iter().cloned());
         sentences.push(format!(
             "Check these first, which already differed from the spec, as after an undo: {drifted}"
         ));
@@ -239,7 +280,7 @@ fn lost_message(observed: &Observed, keys: &[String], status: &ConfigSetStatus) 
 
 fn live_message(observed: &Observed) -> String {
     let temporary = observed.comparison.iter().flat_map(|it| it.temporary.keys());
-    let keys = format_key_list(temporary.map(ToString::to_string));
+    let keys = format_list(temporary.map(ToString::to_string));
     if keys.is_empty() {
         "the live values equal the spec".to_owned()
     } else if observed.is_temporary() {
@@ -318,30 +359,25 @@ fn pull_request_condition(conditions: &[Condition], has_request: bool) -> Option
 
 fn conflict_condition(observed: &Observed) -> Option<ConditionSpec> {
     let keys = observed.keys.iter().flatten();
-    let shared_keys =
-        keys.filter_map(|key| Some(format!("{key} (in {})", observed.keys_of_other_sets.get(key.as_str())?)));
-    let shared_keys = Some(format_key_list(shared_keys)).filter(|shared_keys| !shared_keys.is_empty())?;
+    let shared_keys = keys.filter_map(|key| {
+        let rival = observed.siblings.iter().rfind(|other| other.lists(key.as_str()))?;
+        Some(format!("{key} (in {})", rival.name_any()))
+    });
+    let shared_keys = Some(format_list(shared_keys)).filter(|shared_keys| !shared_keys.is_empty())?;
     let message = format!("other ConfigSets list these keys too: {shared_keys}. Remove each from all but one");
     Some(Reason::KeyClaimedTwice.with(message).condition("Conflict", "True"))
 }
 
-/// Names the dropped keys that a set without `prune` leaves live.
-fn pruned_condition(observed: &Observed, status: &ConfigSetStatus) -> Option<ConditionSpec> {
-    let published = status.published_keys.iter().filter(|_| !observed.set.spec.prune);
-    let keys = format_key_list(published.filter(|key| observed.is_left_live(key)).cloned());
-    (!keys.is_empty()).then(|| {
-        Reason::NotPruned
-            .with(not_pruned_message(&keys))
-            .condition("Pruned", "False")
-    })
-}
-
-fn format_key_list(mut keys: impl Iterator<Item = String>) -> String {
-    let first: Vec<_> = keys.by_ref().take(MAX_KEYS_IN_MESSAGE).collect();
-    match keys.count() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
+/// Names the keys that stay live although no set lists them.
+fn pruned_condition(observed: &Observed, ownership: &Ownership) -> Option<ConditionSpec> {
+    let dropped = format_list(ownership.dropped.iter().filter(|_| !observed.set.spec.prune).cloned());
+    let mut causes =
+        Vec::from_iter((!dropped.is_empty()).then(|| Reason::NotPruned.with(not_pruned_message(&dropped))));
+    for (set, keys) in &ownership.abandoned {
+        let keys = format_list(keys.iter().cloned());
+        causes.push(Reason::SetDeleted.with(abandoned_message(set, &keys)));
     }
+    Some(Cause::combine(&causes)?.condition("Pruned", "False"))
 }
 
 /// Returns the Event for a new conflict or undo, or else for a new reason of `Ready`.
@@ -363,8 +399,6 @@ pub(super) fn status_event(old: Option<&ConfigSetStatus>, new: &ConfigSetStatus)
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use serde_json::{Value, json};
 
     use super::*;
@@ -382,19 +416,21 @@ mod tests {
             previous_request: None,
             earlier_requests: Vec::new(),
             comparison: Err(Reason::ClusterUnavailable.with("")),
-            keys_of_other_sets: BTreeMap::new(),
+            siblings: Vec::new(),
+            records: None,
             path: None,
             projections: Vec::new(),
-            outdated_keys: Vec::new(),
+            suppliers: Vec::new(),
             recovery: Recovery::default(),
             now: jiff::Timestamp::UNIX_EPOCH,
         };
         let plan = Plan {
             edit_state: EditState::Live,
+            ownership: Ownership::default(),
             withdraw: BTreeSet::new(),
             delete: Vec::new(),
         };
-        compute_status(&observed, &plan, Vec::new(), &Time(observed.now))
+        compute_status(&observed, &plan, &BTreeSet::new(), &Time(observed.now))
     }
 
     #[test]

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use confman_api::setting_name::to_shown;
 use confman_crds::ConfigSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
@@ -35,6 +36,20 @@ struct SpecKeys {
     binary_values: BTreeMap<String, IgnoredAny>,
     standby: Option<IgnoredAny>,
     expires_after: Option<IgnoredAny>,
+    edit: EditSummary,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct EditSummary {
+    requested_by: StampSummary,
+    deletes: Vec<String>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct StampSummary {
+    nonce: String,
 }
 
 impl ConfigSetSummary {
@@ -54,9 +69,38 @@ impl ConfigSetSummary {
         self.spec.standby.is_none() && self.spec.expires_after.is_none()
     }
 
+    /// Name of the `ConfigNamespace`.
+    pub(crate) fn target_name(&self) -> &str {
+        &self.spec.namespace_ref.name
+    }
+
+    /// Whether the status describes the present spec.
+    pub(crate) fn is_observed(&self) -> bool {
+        self.status.observed_generation == self.metadata.generation
+    }
+
     pub fn keys(&self) -> impl Iterator<Item = &String> {
+        self.maps().into_iter().flat_map(BTreeMap::keys)
+    }
+
+    /// Whether the spec has the stored `key`, in either spelling.
+    pub(crate) fn lists(&self, key: &str) -> bool {
+        let shown = to_shown(key);
+        let has_key = |map: &BTreeMap<String, IgnoredAny>| map.contains_key(key) || map.contains_key(&*shown);
+        self.maps().into_iter().any(has_key)
+    }
+
+    /// The keys that the last edit prunes, unless it is published.
+    pub(crate) fn pending_deletes(&self) -> &[String] {
+        let edit = &self.spec.edit;
+        if self.status.published_edit.as_ref() == Some(&edit.requested_by.nonce) {
+            return &[];
+        }
+        &edit.deletes
+    }
+
+    const fn maps(&self) -> [&BTreeMap<String, IgnoredAny>; 4] {
         let spec = &self.spec;
-        let maps = [&spec.values, &spec.json_values, &spec.secret_refs, &spec.binary_values];
-        maps.into_iter().flat_map(BTreeMap::keys)
+        [&spec.values, &spec.json_values, &spec.secret_refs, &spec.binary_values]
     }
 }

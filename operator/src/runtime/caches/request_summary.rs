@@ -6,7 +6,7 @@ mod raw_object;
 use std::collections::BTreeMap;
 
 use confman_api::internal::RequestState;
-use confman_crds::PublishRequest;
+use confman_crds::{PendingKey, PublishRequest};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use kube::Resource;
 use serde::de::{Error as _, IgnoredAny};
@@ -104,9 +104,15 @@ pub struct StatusSummary {
     undone: Option<IgnoredAny>,
     #[serde(default, skip_serializing)]
     expires_at: Option<IgnoredAny>,
-    /// Only a `ConfigSet` has this.
+    #[serde(default, skip_serializing)]
+    pub(super) observed_generation: Option<i64>,
+    /// Only a `ConfigSet` has this field and the following ones.
     #[serde(default, skip_serializing)]
     pub(crate) published_path: Option<String>,
+    #[serde(default, skip_serializing)]
+    pub(super) published_edit: Option<String>,
+    #[serde(default, skip_serializing)]
+    pub(crate) pending_keys: BTreeMap<String, PendingKey>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

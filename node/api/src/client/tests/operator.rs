@@ -53,6 +53,12 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
             let (namespace, expected) = (sample_key().0, BTreeMap::new());
             drop(client.compare_values(&CompareRequest { namespace, expected }).await);
         }
+        RouteId::ManagedKeys => drop(client.list_managed_keys(&sample_key().0).await),
+        RouteId::RecordManagedKeys => {
+            let record = serde_json::json!({"namespace": "/apps", "set": "shop", "keys": [], "isEmptied": false});
+            let command = serde_json::from_value(serde_json::json!({"record": record, "replaces": []}));
+            drop(client.record_managed_keys(&command.expect("a command")).await);
+        }
         RouteId::Projection => {
             let query = ProjectionQuery {
                 namespace: sample_key().0,

@@ -6,4 +6,5 @@ pub(super) mod delete_schema;
 pub(super) mod put_namespace;
 pub(super) mod put_schema;
 pub(super) mod record_delivery;
+pub(super) mod record_managed_keys;
 pub(super) mod release_namespace;

@@ -292,7 +292,7 @@ fn initial_contributors<V: StateView>(
     submission: &Submission<'_>,
 ) -> Result<BTreeSet<Principal>, Rejection> {
     let identity = &context.cluster()?.identity;
-    let mut contributors = parse_on_behalf_of(submission)?;
+    let mut contributors = parse_on_behalf_of(context, submission)?;
     contributors.insert(submission.caller.login.clone());
     // Also record the people that these logins resolve to now, since aliases may change later.
     let persons: Vec<_> = contributors
@@ -355,10 +355,17 @@ fn resolve_change<V: StateView>(
 }
 
 /// Parses `onBehalfOf`, which has Kubernetes user names in an object and role subjects over HTTP.
-fn parse_on_behalf_of(submission: &Submission<'_>) -> Result<BTreeSet<Principal>, Rejection> {
+fn parse_on_behalf_of<V: StateView>(
+    context: &Context<'_, V>,
+    submission: &Submission<'_>,
+) -> Result<BTreeSet<Principal>, Rejection> {
     let names = submission.spec.on_behalf_of.iter();
     if submission.object.is_some() {
-        return Ok(names.map(|name| Principal::from_kubernetes_username(name)).collect());
+        // Every other field of a manifest names people as role subjects, so such a name counts in both readings.
+        let subjects = names.clone().filter_map(|name| Principal::parse(name).ok());
+        let subjects = subjects.filter(|_| context.has(Feature::CoAuthorSubjects));
+        let users = names.map(|name| Principal::from_kubernetes_username(name));
+        return Ok(users.chain(subjects).collect());
     }
     names
         .map(|name| Principal::parse(name).map_err(|error| invalid_field("onBehalfOf", error.to_string())))

@@ -148,6 +148,8 @@ fn row_of(change: &Change) -> (&'static str, String, Vec<u8>) {
         Change::DeleteIdempotency { ends_at, key } => empty("idempotency", format!("{key} until {ends_at}")),
         Change::AppendAudit(it) | Change::ReplaceAudit(it) => put("audit-event", &it.id, &**it),
         Change::PutSettingsRecord(it) => put("settings", format!("{}.{}", it.index, it.seq), &**it),
+        Change::PutManagedKeys(it) => put("managed-keys", format!("{} in {}", it.set, it.namespace), &**it),
+        Change::DeleteManagedKeys { namespace, set } => empty("managed-keys", format!("{set} in {namespace}")),
         Change::ListInheritedEvent { namespace, index, seq } => {
             empty("inherited-event", format!("{index}.{seq} in {namespace}"))
         }

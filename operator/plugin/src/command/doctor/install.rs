@@ -16,12 +16,13 @@ const REQUIRED_CRDS: [&str; 5] = [
     "confmanlogins",
 ];
 /// Condition types and statuses that produce a warning.
-const WARNING_CONDITIONS: [(&str, &str); 5] = [
+const WARNING_CONDITIONS: [(&str, &str); 6] = [
     ("Paused", "True"),
     ("StampKeyExpires", "True"),
     ("BackupSucceeded", "False"),
     ("GovernancePending", "True"),
     ("GovernanceDiffers", "True"),
+    ("OrphanedPaths", "True"),
 ];
 
 pub(super) async fn check(connection: &Connection, cluster: &Result<ConfmanCluster, Failure>) -> Vec<Finding> {

@@ -6,6 +6,7 @@
 mod final_keys;
 mod group;
 mod namespaces;
+mod pruning;
 mod state;
 mod values;
 mod views;

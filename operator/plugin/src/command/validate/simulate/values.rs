@@ -2,13 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::{Claim, Rejection, RequestSpec};
 use confman_api::principal::Principal;
 use confman_api::publish_request::Terms;
-use confman_api::setting_name::show_keys;
-use confman_translate::config_set::not_pruned_message;
-use confman_translate::projection::is_deployed;
+use confman_translate::config_set::no_safe_order_message;
 use confman_translate::terms::check_schedule;
 use confman_validate::offline::{ClusterSettings, Report, folder_paths};
 
@@ -16,7 +14,7 @@ use super::group::Declared;
 use super::state::Simulation;
 use crate::command::diff::plan::PullRequestPlan;
 use crate::command::validate::finding::Severity;
-use crate::command::validate::manifest::{Content, Kind, Manifest};
+use crate::command::validate::manifest::{Content, Kind, Manifest, ObjectId};
 use crate::command::validate::{plan, requests};
 
 /// How often a refused request is tried again after others were published. The limit keeps the time linear.
@@ -24,10 +22,14 @@ const MAX_RETRIES: usize = 3;
 /// The nodes name one plain secret at a time, so each further one takes another submission.
 const MAX_LISTED_SECRETS: usize = 20;
 
-struct Submission<'a> {
-    target: &'a Declared<'a>,
-    manifest: &'a Manifest,
-    spec: RequestSpec,
+pub(super) struct Submission<'a> {
+    pub(super) target: &'a Declared<'a>,
+    pub(super) manifest: &'a Manifest,
+    pub(super) spec: RequestSpec,
+    /// The keys that it prunes and another set adds, each with that set.
+    pub(super) suppliers: Vec<(ConfigKey, &'a ObjectId)>,
+    /// Why the last try was refused.
+    rejection: Option<Rejection>,
 }
 
 impl<'a> Simulation<'a> {
@@ -54,27 +56,62 @@ impl<'a> Simulation<'a> {
 
     pub(super) fn submit_values(&mut self) {
         let mut pending = self.list_submissions();
-        for retry in 0..=MAX_RETRIES {
-            let tried = pending.len();
-            let mut refused = Vec::new();
-            for submission in pending {
-                match self.submit(submission.target, submission.spec.clone()) {
-                    Ok(Some(report)) => {
-                        self.report_accepted(&submission, &report, retry > 0);
-                        self.mark_final_keys(submission.target);
-                    }
-                    Ok(None) => {}
-                    Err(rejection) => refused.push((submission, rejection)),
+        self.link_suppliers(&mut pending);
+        let mut unpublished: BTreeSet<_> = pending.iter().map(|submission| &submission.manifest.id).collect();
+
+        let mut retries = 0;
+        while retries <= MAX_RETRIES {
+            let count = pending.len();
+            pending.retain_mut(|submission| {
+                let is_waiting = submission.suppliers.iter().any(|(_, set)| unpublished.contains(set));
+                if is_waiting || !self.try_submission(submission) {
+                    return true;
                 }
+                unpublished.remove(&submission.manifest.id);
+                false
+            });
+            if pending.len() == count {
+                break;
             }
-            if refused.len() == tried || retry == MAX_RETRIES {
-                for (submission, rejection) in refused {
-                    self.report_refused(submission, rejection);
-                }
-                return;
-            }
+            retries += usize::from(pending.iter().any(|submission| submission.rejection.is_some()));
             // A parent's value may be valid only once its descendants override it.
-            pending = refused.into_iter().rev().map(|(submission, _)| submission).collect();
+            pending.reverse();
+        }
+        self.report_unpublished(pending);
+    }
+
+    /// Returns whether `submission` was accepted.
+    fn try_submission(&mut self, submission: &mut Submission<'a>) -> bool {
+        match self.submit(submission.target, submission.spec.clone()) {
+            Ok(Some(report)) => {
+                self.report_accepted(submission, &report);
+                self.mark_final_keys(submission.target);
+            }
+            Ok(None) => {}
+            Err(rejection) => {
+                submission.rejection = Some(rejection);
+                return false;
+            }
+        }
+        true
+    }
+
+    fn report_unpublished(&mut self, pending: Vec<Submission<'a>>) {
+        // A supplier with an error of its own is published once that is corrected, unless the pruned key is what refuses it.
+        let is_stuck = |it: &&Submission<'_>| matches!(it.rejection, None | Some(Rejection::FinalKey { .. }));
+        let stuck: BTreeSet<_> = pending.iter().filter(is_stuck).map(|it| &it.manifest.id).collect();
+        for mut submission in pending {
+            let blockers = submission.suppliers.iter().filter(|(_, set)| stuck.contains(set));
+            let keys: Vec<_> = blockers
+                .map(|(key, set)| format!("{} (in {})", key.shown(), set.name))
+                .collect();
+            if !keys.is_empty() {
+                self.refused.insert(&submission.manifest.id);
+                let message = no_safe_order_message(&keys.join(", "));
+                self.report(submission.manifest.at(Severity::Error, "/spec", message));
+            } else if submission.rejection.is_some() || !self.try_submission(&mut submission) {
+                self.report_refused(submission);
+            }
         }
     }
 
@@ -83,26 +120,33 @@ impl<'a> Simulation<'a> {
         let group = self.group;
         let mut submissions = Vec::new();
         for target in &group.head {
-            let listed = self.keys_of_sets(target);
-            for &manifest in target.writers.iter().filter(|manifest| input.is_changed(manifest)) {
-                let earlier_keys = input.before(manifest).map(Manifest::keys).unwrap_or_default();
-                let prunable = earlier_keys.into_iter().filter(|key| !listed.contains_key(key));
-                let prunable: Vec<_> = prunable.collect();
-                self.warn_unless_pruned(target, manifest, prunable.clone());
-                let spec = self.prepare(manifest, prunable);
-                match spec.and_then(|spec| self.without_shared_folders(target, manifest, spec)) {
-                    Some(spec) => submissions.push(Submission { target, manifest, spec }),
-                    None => {
-                        self.refused.insert(&manifest.id);
-                    }
+            self.warn_about_shared_keys(target);
+            let mut dropped = self.dropped_keys(target);
+            for &manifest in &target.writers {
+                let is_set = manifest.id.kind == Kind::ConfigSet;
+                let prunable = is_set.then(|| dropped.remove(manifest.id.name.as_str())).flatten();
+                if prunable.is_none() && !input.is_changed(manifest) {
+                    continue;
                 }
+                let spec = self.prepare(manifest, prunable.unwrap_or_default());
+                let Some(spec) = spec.and_then(|spec| self.without_shared_folders(target, manifest, spec)) else {
+                    self.refused.insert(&manifest.id);
+                    continue;
+                };
+                submissions.push(Submission {
+                    target,
+                    manifest,
+                    spec,
+                    suppliers: Vec::new(),
+                    rejection: None,
+                });
             }
         }
         submissions
     }
 
-    /// Returns the name of the `ConfigSet` that lists each key, and warns about a key that two of them list.
-    fn keys_of_sets(&mut self, target: &Declared<'a>) -> BTreeMap<String, &'a str> {
+    /// Warns about each key that two `ConfigSet`s list.
+    fn warn_about_shared_keys(&mut self, target: &Declared<'a>) {
         let mut listed = BTreeMap::new();
         for &manifest in target
             .writers
@@ -116,15 +160,6 @@ impl<'a> Simulation<'a> {
                     self.report(manifest.at_key(Severity::Warning, &key, &message));
                 }
             }
-        }
-        listed
-    }
-
-    fn warn_unless_pruned(&mut self, target: &Declared<'_>, manifest: &Manifest, mut dropped: Vec<String>) {
-        dropped.retain(|key| !is_deployed(&target.namespace.spec.projections, key));
-        if matches!(&manifest.content, Content::Set(set) if !set.spec.prune) && !dropped.is_empty() {
-            let message = not_pruned_message(&show_keys(dropped.join(", ")));
-            self.report(manifest.at(Severity::Warning, "/spec", format!("after this change, {message}")));
         }
     }
 
@@ -201,12 +236,12 @@ impl<'a> Simulation<'a> {
         self.cluster.submit(&claim.kubernetes_namespace, spec)
     }
 
-    fn report_accepted(&mut self, submission: &Submission<'_>, report: &Report, was_refused: bool) {
+    fn report_accepted(&mut self, submission: &Submission<'_>, report: &Report) {
         let manifest = submission.manifest;
         for warning in &report.warnings {
             self.report(manifest.at_key(Severity::Warning, warning.key.as_str(), &warning.message));
         }
-        if was_refused {
+        if submission.rejection.is_some() {
             let message = "it is valid only once other objects of the input are published; if it is refused before that, resubmit it";
             self.report(manifest.at(Severity::Unknown, "/spec", message));
         }
@@ -237,12 +272,17 @@ impl<'a> Simulation<'a> {
         !ClusterSettings::default().identity.is_human(&author)
     }
 
-    fn report_refused(&mut self, submission: Submission<'a>, mut rejection: Rejection) {
+    fn report_refused(&mut self, submission: Submission<'a>) {
         let Submission {
             target,
             manifest,
             mut spec,
-        } = submission;
+            rejection: Some(mut rejection),
+            ..
+        } = submission
+        else {
+            return;
+        };
         self.refused.insert(&manifest.id);
         for _ in 0..MAX_LISTED_SECRETS {
             let is_uncertain = requests::only_lacks_keys(&spec, &rejection);

@@ -1,0 +1,34 @@
+//! The laws of `ConfigSet`s, on random histories of a Git folder and in the cases that those leave out.
+//!
+//! 1. If every object is `Ready`, each reader's view is what the manifests say. Only under `prune: false` does a dropped
+//!    key stay, and a condition names it.
+//! 2. A key that a reader has before and after a commit is never absent in between, in any order of approvals.
+//! 3. A valid commit is accepted, and ends `Ready` after its approvals, without a resubmit.
+//! 4. A plain `PublishRequest` is `Ready` only if the value is as requested.
+
+mod cases;
+mod folder;
+mod history;
+mod repository;
+
+use self::history::History;
+use crate::cluster::Cluster;
+
+/// The histories that share a cluster. They spend most of their time waiting.
+const HISTORIES_AT_ONCE: usize = 12;
+
+fn number_from(variable: &str) -> Option<u64> {
+    std::env::var(variable).ok()?.parse().ok()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn random_commits_keep_the_laws() {
+    let count = number_from("CONFMAN_MANIFEST_SEEDS");
+    let first = count.and(number_from("SEED")).unwrap_or(1);
+    let seeds: Vec<_> = (first..first + count.unwrap_or(4)).collect();
+    for seeds in seeds.chunks(HISTORIES_AT_ONCE) {
+        let cluster = Cluster::serving().await;
+        futures::future::join_all(seeds.iter().map(|seed| Box::pin(History::play(&cluster, *seed)))).await;
+        println!("the seeds {seeds:?} have passed");
+    }
+}
