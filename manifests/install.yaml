@@ -3540,7 +3540,7 @@ spec:
                   - Add
                   - Change
                   type: string
-                description: 'The keys that are not yet as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.'
+                description: 'The keys that may not yet be as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.'
                 type: object
               publishedClusterId:
                 description: ID of the last cluster that was seen to have `publishedEdit`. A restored cluster has another.
@@ -5754,7 +5754,8 @@ spec:
                   Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
                   `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
                   or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
-                  let only people approve) and `ReviewOff` (the owner publishes alone).
+                  let only people approve), `ReviewOff` (the owner publishes alone) and `OrphanedPaths` (paths still grant roles although
+                  their `ConfigNamespace` was deleted).
                 items:
                   properties:
                     lastTransitionTime:

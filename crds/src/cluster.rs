@@ -333,7 +333,8 @@ pub struct ConfmanClusterStatus {
     /// Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
     /// `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
     /// or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
-    /// let only people approve) and `ReviewOff` (the owner publishes alone).
+    /// let only people approve), `ReviewOff` (the owner publishes alone) and `OrphanedPaths` (paths still grant roles although
+    /// their `ConfigNamespace` was deleted).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,

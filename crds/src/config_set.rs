@@ -159,7 +159,7 @@ pub struct ConfigSetStatus {
     /// pruned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub published_keys: Vec<String>,
-    /// The keys that are not yet as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.
+    /// The keys that may not yet be as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub pending_keys: BTreeMap<String, PendingKey>,
     /// The keys whose live value was changed outside this `ConfigSet`.

@@ -7,5 +7,5 @@ resources:
   - api-gateway.yaml
   - stripe.yaml
   - role-bindings.yaml
-  - requests.yaml
+  - values.yaml
   - reader.yaml

@@ -398,7 +398,7 @@ spec:
                   - Add
                   - Change
                   type: string
-                description: 'The keys that are not yet as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.'
+                description: 'The keys that may not yet be as in the spec: `Add` or `Change`. Other sets wait for these before they prune the same key.'
                 type: object
               publishedClusterId:
                 description: ID of the last cluster that was seen to have `publishedEdit`. A restored cluster has another.

@@ -5,6 +5,7 @@ package pods
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -38,7 +39,7 @@ func TestExample(t *testing.T) {
 
 func (e example) applyReversed() {
 	e.createCluster()
-	e.step("The reader comes first, requests before their namespaces, and children before their parent.")
+	e.step("The reader comes first, values before their namespaces, and children before their parent.")
 	objects := strings.Split(live.Output(e.T, e.command("kubectl", "kustomize", exampleFolder)), "\n---\n")
 	// Kubernetes itself needs the Namespace before its contents.
 	e.check(contains(objects[0], "\nkind: Namespace\n"))
@@ -47,7 +48,7 @@ func (e example) applyReversed() {
 		e.pipe(object, "apply", "--as=ada", "--as-group=system:masters")
 		if strings.Contains(object, "\nkind: ConfigNamespace\n") {
 			e.pipe(object, "wait", "--for=condition=Ready", "--timeout=2m")
-		} else if strings.Contains(object, "\nkind: PublishRequest\n") {
+		} else if strings.Contains(object, "\nkind: ConfigSet\n") {
 			e.pipe(object, "wait", "--for=jsonpath={.status.observedGeneration}", "--timeout=2m")
 		}
 	}
@@ -69,20 +70,57 @@ func (e example) syncWithArgoCD() {
 	argo.lastSync = syncStart(synced)
 	e.approveAndRead("ada", "bob")
 	argo.expectInSync()
+	e.reorganise(argo.repository, func() { argo.refresh() })
 }
 
 func (e example) syncWithFlux() {
 	const kustomization = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/config"
 	e.createCluster(e.createToolAccount("flux-system", "config"))
 	live.StartFluxControllers(e.T, e.Kubernetes)
+	git := e.commit()
 	e.applyAdapted("gitops/flux/kustomization.yaml",
-		placeholderURL, e.commit().serve(), "./production", "./example", "  targetNamespace: config\n", "")
+		placeholderURL, git.serve(), "./production", "./example", "  targetNamespace: config\n", "")
 
 	synced := e.await("Flux has applied the example", kustomization, live.Ready)
 	for _, attempt := range objectsAt(synced, "status", "history") {
 		e.check(ensure(attempt["lastReconciledStatus"] == "ReconciliationSucceeded", "a sync failed: %s", toJSON(attempt)))
 	}
 	e.approveAndRead("ada", "bob")
+	e.reorganise(git, func() {
+		const source = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/config"
+		commit := git.git("rev-parse", "HEAD")
+		e.check(e.write(http.MethodPatch, source, annotation("reconcile.fluxcd.io/requestedAt", commit)))
+		e.await("Flux has applied the commit", kustomization, func(object live.Object) error {
+			return errors.Join(live.Ready(object), contains(textAt(object, "status", "lastAppliedRevision"), commit))
+		})
+	})
+}
+
+// reorganise renames a ConfigSet, removes a key and moves another. `sync` returns once the tool has applied the commit.
+func (e example) reorganise(git repository, sync func()) {
+	commit := func(read string, replacements ...string) {
+		const file = "example/values.yaml"
+		before, err := os.ReadFile(filepath.Join(git.folder, file))
+		e.check(err)
+		git.add(file, strings.NewReplacer(replacements...).Replace(string(before)))
+		git.git("commit", "--quiet", "--message=Reorganise the values")
+		sync()
+		e.approveAll("ada", "bob")
+		e.expectRead(read)
+	}
+	const limit, timeout, debug = "    rate-limit: 1000\n", "    timeout-ms: 5000\n", "    debug: true\n"
+
+	e.step("One commit renames a ConfigSet and removes one of its keys.")
+	commit("debug=true rate-limit=1000 timeout-ms=5000", limit, limit+debug)
+	commit("rate-limit=1000 timeout-ms=5000", "{name: prod,", "{name: production,", debug, "")
+
+	e.step("A key moves from the parent to a child and back, and the pod never lacks it.")
+	earlier := len(e.readerLog())
+	commit("rate-limit=1000 timeout-ms=4000", "values:\n"+timeout, "values: {}\n", limit, limit+"    timeout-ms: 4000\n")
+	commit("rate-limit=1000 timeout-ms=5000", "values: {}\n", "values:\n"+timeout, "    timeout-ms: 4000\n", "")
+	for _, line := range e.readerLog()[earlier:] {
+		e.check(contains(line, "timeout-ms="))
+	}
 }
 
 // createCluster applies the README's cluster, with one node and further admins, and does not wait until it is ready.
@@ -155,15 +193,40 @@ func (e example) pipe(manifest string, arguments ...string) {
 func (e example) approveAndRead(reviewers ...string) {
 	e.step("Every namespace is ready without an approval, and the pod gets the values once they have theirs.")
 	e.kubectl("wait", "confignamespaces", "--all", "--for=condition=Ready", "--timeout=3m")
+	e.approveAll(reviewers...)
+	e.expectRead("rate-limit=1000 timeout-ms=5000")
+}
+
+// approveAll approves each request as soon as it is open, until every ConfigSet is ready.
+func (e example) approveAll(reviewers ...string) {
 	config := live.Kubernetes{Kubeconfig: e.Kubeconfig, Namespace: e.name}
-	for _, request := range objectsAt(e.get(e.confmanPath("publishrequests")), "items") {
-		for _, reviewer := range reviewers {
-			config.Review(e.T, reviewer, nameOf(request), "Approve")
+	approved := map[string]bool{}
+	eventually(e.T, "every ConfigSet is ready", func() (problems error) {
+		for _, set := range objectsAt(e.get(e.confmanPath("configsets")), "items") {
+			request := textAt(set, "status", "request")
+			if set.At("status", "requestState") == "PendingReview" && !approved[request] {
+				approved[request] = true
+				for _, reviewer := range reviewers {
+					config.Review(e.T, reviewer, request, "Approve")
+				}
+			}
+			isCurrent := set.At("status", "observedGeneration") == set.At("metadata", "generation")
+			isWhole := set.Condition("Conflict") == nil
+			problems = errors.Join(problems, live.Ready(set), ensure(isCurrent && isWhole, "%s is changing", nameOf(set)))
 		}
-	}
-	e.kubectl("wait", "publishrequests", "--all", "--for=condition=Ready", "--timeout=3m")
-	eventually(e.T, "the pod has its own value and the shared default", func() error {
-		log, err := e.kubectlCommand("logs", "-n", "gateway", "deployment/api-gateway", "--tail=1").CombinedOutput()
-		return errors.Join(err, contains(string(log), "rate-limit=1000 timeout-ms=5000"))
+		return problems
 	})
+}
+
+func (e example) expectRead(values string) {
+	eventually(e.T, "the pod reads "+values, func() error {
+		log := e.readerLog()
+		return ensure(log[len(log)-1] == values, "it has read %q", log)
+	})
+}
+
+// readerLog returns a line for each state of the values that the pod has seen.
+func (e example) readerLog() []string {
+	log, _ := e.kubectlCommand("logs", "-n", "gateway", "deployment/api-gateway").CombinedOutput()
+	return strings.Split(strings.TrimSpace(string(log)), "\n")
 }

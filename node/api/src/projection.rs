@@ -235,6 +235,8 @@ pub struct LastWrite {
     pub at: Timestamp,
     /// The request that asked for it. `None` for a direct write or an undo.
     pub request_id: Option<RequestId>,
+    /// For a key that should not exist, when it was last deleted for good, as far as its recent versions tell.
+    pub deleted_at: Option<Timestamp>,
 }
 
 /// Counts and health of a namespace, from which the operator builds the status of its `ConfigNamespace`.

@@ -124,6 +124,9 @@ pub struct RolloutChangeView {
 }
 
 impl RolloutChangeView {
+    /// How many keys it lists at most.
+    pub const MAX_KEYS: usize = 10;
+
     /// What people call this change: its request's name, or `write-INDEX`.
     pub fn name(&self) -> String {
         self.id().map_or_else(String::new, |id| {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{ConfigKey, NamespacePath};
+use crate::ids::{ConfigKey, NamespacePath, Timestamp};
 
 /// The keys that one `ConfigSet` answers for: those that it lists, and those that it has dropped and left live.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,8 +17,9 @@ pub struct ManagedKeys {
     /// Name of the `ConfigSet`, which may have been deleted since.
     pub set: String,
     pub keys: BTreeSet<ConfigKey>,
-    /// True if the set had dropped all of its keys.
-    pub is_emptied: bool,
+    /// When the record was written. Apply sets it.
+    #[serde(default)]
+    pub recorded_at: Timestamp,
 }
 
 impl ManagedKeys {
@@ -28,7 +29,7 @@ impl ManagedKeys {
     /// A set that lists one of the keys continues the deleted one, as after a rename or a merge. Without such a set,
     /// the values stay: the deleted set may be about to be created again.
     pub fn find_heir<'a, F: Fn(&str) -> bool>(&self, sets: impl IntoIterator<Item = (&'a str, F)>) -> Option<&'a str> {
-        let continues = |lists: &F| self.is_emptied || self.keys.iter().any(|key| lists(key.as_str()));
+        let continues = |lists: &F| self.keys.iter().any(|key| lists(key.as_str()));
         let heir = sets.into_iter().find(|(_, lists)| continues(lists));
         heir.map(|(name, _)| name)
     }

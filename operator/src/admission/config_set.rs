@@ -6,7 +6,7 @@ use confman_api::ids::{ClusterId, ConfigKey, Timestamp};
 use confman_api::setting_name::show_keys;
 use confman_api::stamp::{RequesterStatement, StampedUser};
 use confman_crds::{ConfigNamespace, ConfigSet, ConfigSetEdit, PublishRequestSpec};
-use confman_translate::config_set;
+use confman_translate::config_set::{self, RenewalScope};
 use confman_translate::projection::is_deployed;
 use confman_translate::text::truncate;
 use confman_translate::{self as translate};
@@ -97,7 +97,7 @@ fn is_renewal(stored: &ConfigSet, new: &ConfigSet) -> bool {
         deletes: after.deletes.clone(),
         ..before.clone()
     });
-    after.renewals.is_some() && renewed.prune && renewed == new.spec
+    after.renewals.is_some() && renewed == new.spec
 }
 
 /// Stamps the stored edit again for the operator, with the deletions that it asks for. Only the operator knows the other
@@ -126,6 +126,17 @@ async fn renew_edit(
     let stamp = admission.signer.verify_mac(stamp)?;
     if admission.signer.has_expired(&stamp.key_id) {
         return Err(Denial::invalid("spec.edit: its stamp has expired"));
+    }
+
+    let is_allowed = match config_set::renewal_scope(&stored.spec, signer::now()) {
+        Some(RenewalScope::AnyKeys) => true,
+        Some(RenewalScope::StampedKeys) => wanted.deletes.iter().all(|key| edit.deletes.contains(key)),
+        None => false,
+    };
+    if !is_allowed {
+        return Err(Denial::invalid(
+            "spec.edit: it cannot be renewed with these deletions; resubmit it",
+        ));
     }
 
     let edit = NewEdit {

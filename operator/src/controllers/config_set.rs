@@ -42,19 +42,29 @@ pub fn build_controller(client: &Client, context: &Context) -> Controller<Config
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     let (sets, writer) = reflector::store::<ConfigSetSummary>();
     let (sender, dependents) = mpsc::unbounded();
-    // These triggers come from the watch that fills the cache, so that a triggered set always finds the change there.
+    // These triggers come from the watch that fills the cache, in the same poll, so that a triggered set always finds the
+    // change there.
     let cached = sets.clone();
     let trigger_dependents = move |event: &Event<ConfigSetSummary>| {
-        if let Event::Apply(changed) | Event::Delete(changed) = event {
-            let affected = cached.state_filter(|set| set.is_sibling_of(changed) || order::may_wait_for(set, changed));
-            for set in watches::object_refs(&affected) {
-                // Sending fails only if the controller has stopped.
-                let _ = sender.unbounded_send(set);
+        let changed = match event {
+            Event::Apply(new)
+                if cached
+                    .get(&ObjectRef::from_obj(new))
+                    .is_none_or(|old| new.has_news_since(&old)) =>
+            {
+                new
             }
+            Event::Delete(deleted) => deleted,
+            Event::Apply(_) | Event::Init | Event::InitApply(_) | Event::InitDone => return,
+        };
+        let affected = cached.state_filter(|set| set.is_sibling_of(changed) || order::may_wait_for(set, changed));
+        for set in watches::object_refs(&affected) {
+            // Sending fails only if the controller has stopped.
+            let _ = sender.unbounded_send(set);
         }
     };
-    let events = watcher(context.watched_api(client), config).reflect(writer);
-    Controller::for_stream(events.inspect_ok(trigger_dependents).applied_objects(), sets)
+    let events = watcher(context.watched_api(client), config).inspect_ok(trigger_dependents);
+    Controller::for_stream(events.reflect(writer).applied_objects(), sets)
         .reconcile_on(dependents)
         .trigger_backoff(watches::ConstantBackoff)
 }
@@ -123,6 +133,10 @@ async fn reconcile(summary: Arc<ConfigSetSummary>, context: Arc<Context>) -> Res
 /// Returns the delay until the next reconcile. `None` if the set is waiting for its `ConfigNamespace` or cluster, and
 /// should be retried with backoff.
 async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> Result<Option<Duration>, Error> {
+    // What a set prunes, and when, depends on the other sets and on their namespaces.
+    if context.stores().namespaces.wait_until_ready().await.is_err() {
+        return Ok(None);
+    }
     let reach = delivery::Reach::of(summary, context.stores());
     let Some((observed, client)) = observe::observe(summary, context).await? else {
         return Ok(Some(RESYNC_INTERVAL));

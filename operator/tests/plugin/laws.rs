@@ -11,6 +11,8 @@ mod folder;
 mod history;
 mod repository;
 
+use serde_json::{Value, json};
+
 use self::history::History;
 use crate::cluster::Cluster;
 
@@ -21,14 +23,25 @@ fn number_from(variable: &str) -> Option<u64> {
     std::env::var(variable).ok()?.parse().ok()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn random_commits_keep_the_laws() {
+/// Plays `CONFMAN_MANIFEST_SEEDS` histories from `SEED` on, or else a few fixed ones.
+async fn play(defaults: Value) {
     let count = number_from("CONFMAN_MANIFEST_SEEDS");
     let first = count.and(number_from("SEED")).unwrap_or(1);
-    let seeds: Vec<_> = (first..first + count.unwrap_or(4)).collect();
+    let seeds: Vec<_> = (first..first + count.unwrap_or(3)).collect();
     for seeds in seeds.chunks(HISTORIES_AT_ONCE) {
-        let cluster = Cluster::serving().await;
+        let cluster = Cluster::with_defaults(defaults.clone()).await;
         futures::future::join_all(seeds.iter().map(|seed| Box::pin(History::play(&cluster, *seed)))).await;
-        println!("the seeds {seeds:?} have passed");
+        println!("the seeds {seeds:?} have passed with {defaults}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn random_commits_keep_the_laws() {
+    play(json!({})).await;
+}
+
+/// Each request is published as soon as it is open, as with an approved pull request.
+#[tokio::test(flavor = "multi_thread")]
+async fn random_commits_keep_the_laws_without_review() {
+    play(json!({"workflow": {"minApprovers": 0}})).await;
 }

@@ -308,6 +308,31 @@ pub fn stamped_edit(set: &ConfigSet) -> Option<NewEdit> {
     (digest.to_string() == edit.requested_by.spec_digest).then_some(stamped)
 }
 
+/// Which deletions the operator may ask for when it renews an edit in its author's name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RenewalScope {
+    /// The edit is recent, so its commit may still be arriving.
+    AnyKeys,
+    /// Only those that the edit has already.
+    StampedKeys,
+}
+
+/// Returns `None` if the last edit of `spec` cannot be renewed.
+pub fn renewal_scope(spec: &ConfigSetSpec, now: Timestamp) -> Option<RenewalScope> {
+    const MAX_RENEWALS: i32 = 32;
+    const RECENT_MILLIS: i64 = 60 * 60 * 1000;
+
+    let edit = spec.edit.as_ref().filter(|_| spec.prune)?;
+    edit.renewals.filter(|count| *count < MAX_RENEWALS)?;
+    let edited_at = Timestamp::parse(&edit.requested_by.time).ok()?;
+    let is_recent = now.as_millis().saturating_sub(edited_at.as_millis()) < RECENT_MILLIS;
+    Some(if is_recent {
+        RenewalScope::AnyKeys
+    } else {
+        RenewalScope::StampedKeys
+    })
+}
+
 /// Builds the request for the last edit of `set`. Returns `None` unless the edit's stamp matches the current values.
 pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
     let (name, edit) = (set.metadata.name.clone()?, set.spec.edit.as_ref()?);
@@ -365,6 +390,20 @@ mod tests {
         assert!(matches!(classify(&stored, &again), Ok(WriteEffect::Edit(_))));
         assert_eq!(classify(&again, &again), Ok(WriteEffect::Unchanged));
         assert_eq!(classify(&again, &stored), Ok(WriteEffect::Unchanged));
+    }
+
+    #[test]
+    fn only_recent_edit_with_prune_can_gain_deletions() {
+        let scope = |prune: bool, renewals: Option<i32>, time: &str| {
+            let edit = json!({"requestedBy": {"username": "ada", "time": time}, "renewals": renewals});
+            renewal_scope(&set(json!({"prune": prune, "edit": edit}), Value::Null).spec, now())
+        };
+        let recent = "2026-01-31T23:30:00.000Z";
+        assert_eq!(scope(true, Some(0), recent), Some(RenewalScope::AnyKeys));
+        assert_eq!(scope(true, Some(0), PAST), Some(RenewalScope::StampedKeys));
+        for (prune, renewals) in [(false, Some(0)), (true, None), (true, Some(32))] {
+            assert_eq!(scope(prune, renewals, recent), None);
+        }
     }
 
     #[test]

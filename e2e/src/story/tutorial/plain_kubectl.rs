@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use super::page;
 use crate::story::DemoContext;
 
-const KINDS: &str = "confmanclusters,confignamespaces,publishrequests";
+const KINDS: &str = "confmanclusters,confignamespaces,configsets,publishrequests";
 
 pub(super) fn follow_readme(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     for heading in ["Install", "Publish a value"] {

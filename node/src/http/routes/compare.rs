@@ -5,6 +5,7 @@ use axum::body::Body;
 use confman_api::internal::Items;
 use confman_api::problem::Problem;
 use confman_api::projection::{CompareRequest, CompareResponse, LastWrite};
+use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::proposal::Command;
 use confman_core::state::StateView as _;
@@ -17,6 +18,8 @@ use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
+
+const MAX_VERSIONS_SEARCHED: usize = 32;
 
 /// Compares the expected digests with the live ones, in a linearizable read.
 pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
@@ -37,7 +40,7 @@ pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Resp
                 response.absent.insert(key.clone());
             }
             if !response.temporary.contains_key(&key)
-                && let Some(write) = find_last_write(view, &namespace, &key)?
+                && let Some(write) = find_last_write(view, &namespace, &key, digest.is_none())?
             {
                 response.last_writes.insert(key.clone(), write);
             }
@@ -52,15 +55,35 @@ fn find_last_write(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
     key: &ConfigKey,
+    should_be_absent: bool,
 ) -> Result<Option<LastWrite>, ReadError> {
     let number = view.entry(namespace, key)?.map_or(0, |entry| entry.last_version);
-    let Some(version) = view.version(namespace, key, number)? else {
+    let Some(last) = view.version(namespace, key, number)? else {
         return Ok(None);
     };
+    let time_of = |version: &Version| view.corrected_time(version.position.index, version.published_at);
+    let deletion = should_be_absent
+        .then(|| find_deletion(view, &last))
+        .transpose()?
+        .flatten();
     Ok(Some(LastWrite {
-        at: view.corrected_time(version.position.index, version.published_at)?,
-        request_id: version.request_id.filter(|_| version.restores.is_none()),
+        at: time_of(&last)?,
+        deleted_at: deletion.as_ref().map(time_of).transpose()?,
+        request_id: last.request_id.filter(|_| last.restores.is_none()),
     }))
+}
+
+/// Finds the newest deletion before `last`, passing over those that were undone or have expired.
+fn find_deletion(view: &SnapshotView<'_>, last: &Version) -> Result<Option<Version>, ReadError> {
+    let earlier = |version: &Version| version.restores.unwrap_or(version.number.saturating_sub(1));
+    let mut number = earlier(last);
+    for _ in 0..MAX_VERSIONS_SEARCHED {
+        match view.version(&last.namespace, &last.key, number)? {
+            Some(version) if version.digest.is_some() => number = earlier(&version),
+            deletion => return Ok(deletion),
+        }
+    }
+    Ok(None)
 }
 
 pub(in crate::http) async fn list_managed_keys(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {

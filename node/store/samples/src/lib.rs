@@ -563,7 +563,7 @@ pub fn managed_keys() -> confman_core::managed_keys::ManagedKeys {
         namespace: draft().namespace,
         set: "checkout".to_owned(),
         keys: [draft().key].into(),
-        is_emptied: true,
+        recorded_at: time(9),
     }
 }
 

@@ -39,6 +39,8 @@ pub(super) struct Observed {
     pub(super) siblings: Vec<Arc<ConfigSetSummary>>,
     /// What the nodes have recorded for all sets of the namespace. `None` before cluster version 9, and for a temporary set.
     pub(super) records: Option<Vec<ManagedKeys>>,
+    /// Whether the cluster version allows an edit to wait and to be renewed. Older nodes cannot report a hotfix in between.
+    pub(super) can_order_edits: bool,
     /// The sets that have yet to publish a key that the latest edit prunes.
     pub(super) suppliers: Vec<Supplier>,
     /// The path that the `ConfigNamespace` has now, if its cluster can be reached.
@@ -98,6 +100,13 @@ impl Observed {
 
     pub(super) fn edited_at(&self) -> Option<jiff::Timestamp> {
         self.set.spec.edit.as_ref()?.requested_by.time.parse().ok()
+    }
+
+    /// Whether the latest edit's request was deleted, after the status had named it.
+    pub(super) fn is_request_gone(&self) -> bool {
+        let reported = self.set.status.as_ref().and_then(|status| status.request.as_ref());
+        let desired = self.desired_request.as_ref().and_then(|it| it.metadata.name.as_ref());
+        self.current_request.is_none() && reported.is_some() && reported == desired
     }
 
     /// Whether the latest edit has been published, or its values were live.

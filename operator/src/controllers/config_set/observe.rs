@@ -73,6 +73,7 @@ pub(super) async fn observe(
         comparison: Ok(CompareResponse::default()),
         siblings,
         records: None,
+        can_order_edits: connection.as_ref().is_ok_and(|it| it.has(Feature::ManagedKeys)),
         suppliers: Vec::new(),
         now: jiff::Timestamp::now(),
     };
@@ -100,7 +101,7 @@ async fn read_nodes(
 ) -> Result<CompareResponse, ClientError> {
     let (client, namespace) = (&connection.client, connection.path.clone());
     let is_permanent = observed.set.spec.standby.is_none() && observed.set.spec.expires_after.is_none();
-    if is_permanent && connection.has(Feature::ManagedKeys) {
+    if is_permanent && observed.can_order_edits {
         observed.records = Some(client.list_managed_keys(&namespace).await?);
     }
 

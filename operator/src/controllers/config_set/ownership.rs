@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ConfigKey, Timestamp};
 use confman_api::internal::{ManagedKeys, RecordManagedKeys};
 use confman_crds::PublishRequest;
 use confman_translate::projection::is_deployed;
@@ -41,17 +41,23 @@ impl Ownership {
         };
 
         let (name, mut candidates) = (observed.set.name_any(), published_keys(observed));
+        let is_accepted = observed.was_live() || observed.request_state().is_some();
         let is_first = observed
             .siblings
             .iter()
             .all(|other| !other.is_permanent() || other.name_any() > name);
         for record in observed.records.iter().flatten() {
-            let keys = record.keys.iter().map(ToString::to_string);
+            let keys = record
+                .keys
+                .iter()
+                .filter(|key| !was_deleted_since(observed, record, key));
+            let keys = keys.map(ToString::to_string);
             if record.set == name {
                 candidates.extend(keys);
                 continue;
             }
-            candidates.extend(keys.clone().filter(|key| observed.has_key(key)));
+            // Only an editor may take a key from another set.
+            candidates.extend(keys.clone().filter(|key| is_accepted && observed.has_key(key)));
             if !observed.is_of_deleted_set(record) {
                 continue;
             }
@@ -87,7 +93,8 @@ impl Ownership {
         let mut keys = &self.kept | &self.dropped;
         // Values that were live already, as after an import, come from Git from now on.
         if *state == EditState::Live && !observed.is_temporary() {
-            keys.extend(observed.keys.iter().flatten().map(ToString::to_string));
+            let listed = observed.keys.iter().flatten().map(ToString::to_string);
+            keys.extend(listed.filter(|key| !observed.is_listed_elsewhere(key)));
         }
         keys.extend(late_keys);
         keys
@@ -99,12 +106,14 @@ impl Ownership {
         let record = ManagedKeys {
             namespace: observed.path.clone()?,
             keys: keys.iter().filter_map(|key| ConfigKey::parse(key).ok()).collect(),
-            is_emptied: !keys.iter().any(|key| observed.has_key(key)),
+            recorded_at: Timestamp::default(),
             set,
         };
         let stored = records.iter().find(|stored| stored.set == record.set);
-        let is_current = stored.map_or(record.keys.is_empty(), |stored| *stored == record);
-        (!is_current || !self.replaced_sets.is_empty()).then(|| RecordManagedKeys {
+        let is_current = stored.map_or(record.keys.is_empty(), |stored| stored.keys == record.keys);
+        // The record's time tells its heir which deletions came later, so each publication renews it.
+        let is_newly_published = observed.was_live() && observed.published_status().is_none() && !keys.is_empty();
+        (!is_current || is_newly_published || !self.replaced_sets.is_empty()).then(|| RecordManagedKeys {
             record,
             replaces: self.replaced_sets.clone(),
         })
@@ -130,7 +139,18 @@ fn published_keys(observed: &Observed) -> BTreeSet<String> {
     };
     let requests = observed.previous_request.iter().chain(&observed.current_request);
     let unrecorded = requests.filter(|request| is_published(request) && !is_recorded(request));
-    in_status.cloned().chain(unrecorded.flat_map(changed_keys)).collect()
+
+    // An undo brings back the keys that the edit has pruned.
+    let is_undone = |request: &&PublishRequest| request.status.as_ref().is_some_and(|it| it.undone.is_some());
+    let undone = observed.current_request.iter().filter(is_undone);
+    let changed = unrecorded.chain(undone).flat_map(changed_keys);
+    in_status.cloned().chain(changed).collect()
+}
+
+/// Whether `key` was deleted after `record` was written, so that its present value has nothing to do with that set.
+fn was_deleted_since(observed: &Observed, record: &ManagedKeys, key: &ConfigKey) -> bool {
+    let write = observed.comparison.as_ref().ok().and_then(|it| it.last_writes.get(key));
+    write.is_some_and(|write| write.deleted_at > Some(record.recorded_at))
 }
 
 /// Whether another set lists `key`, but has yet to record it.

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman_api::ids::Timestamp;
 use confman_api::internal::RequestState;
 use confman_crds::PublishRequest;
+use confman_translate::config_set::{RenewalScope, renewal_scope};
 use jiff::SignedDuration;
 use kube::ResourceExt;
 
@@ -19,8 +21,6 @@ const REQUEST_HISTORY_LIMIT: usize = 3;
 /// How long an edit that prunes waits for the other objects of its commit, which may take over its keys. Without a
 /// review, or with an approved pull request, nothing else would hold it back.
 const COMMIT_GRACE: SignedDuration = SignedDuration::from_secs(5);
-/// Ends a series of renewals that two sets might otherwise cause each other.
-const MAX_RENEWALS: i32 = 32;
 
 /// `may_renew` is false after admission has refused to renew the edit.
 pub(super) fn plan(observed: &Observed, may_renew: bool) -> Plan {
@@ -63,8 +63,8 @@ fn edit_state(observed: &Observed, ownership: &Ownership, may_renew: bool) -> Ed
         return EditState::Stall(Reason::NotStamped.with(message));
     }
     let differing = differing_keys(observed, ownership);
-    if may_renew && can_renew(observed, &differing) && needs_renewal(observed, ownership, &differing) {
-        return EditState::NeedsRenewal(ownership.dropped.iter().cloned().collect());
+    if may_renew && let Some(deletes) = find_renewal(observed, ownership, &differing) {
+        return EditState::NeedsRenewal(deletes);
     }
 
     let was_live = observed.was_live() || observed.desired_request.is_none();
@@ -91,17 +91,11 @@ fn edit_state(observed: &Observed, ownership: &Ownership, may_renew: bool) -> Ed
 
 fn unpublished_state(observed: &Observed, differing: &[String]) -> EditState {
     let moved = moved_keys(observed);
-    let reported = observed.set.status.as_ref().and_then(|status| status.request.as_ref());
     if !moved.is_empty() {
         return EditState::PruneConflict(moved);
     } else if observed.current_request.is_some() {
         return EditState::Requested;
-    } else if reported
-        == observed
-            .desired_request
-            .as_ref()
-            .and_then(|it| it.metadata.name.as_ref())
-    {
+    } else if observed.is_request_gone() {
         return EditState::RequestDeleted;
     } else if !may_have_waited(observed) {
         return EditState::NeedsRequest;
@@ -124,7 +118,7 @@ fn unpublished_state(observed: &Observed, differing: &[String]) -> EditState {
 
 fn may_have_waited(observed: &Observed) -> bool {
     let renewals = observed.set.spec.edit.as_ref().and_then(|edit| edit.renewals);
-    !observed.deletes().is_empty() || renewals > Some(0)
+    observed.can_order_edits && (!observed.deletes().is_empty() || renewals > Some(0))
 }
 
 /// A stamp from the future, by a wrong clock, does not make the wait longer.
@@ -136,11 +130,19 @@ fn rest_of_grace(observed: &Observed) -> Option<Duration> {
 
 /// The keys that the latest edit would prune, although another set lists them.
 fn moved_keys(observed: &Observed) -> Vec<String> {
-    let deletes = observed.deletes().iter();
-    deletes
-        .filter(|key| observed.is_listed_elsewhere(key))
-        .cloned()
-        .collect()
+    // A release before 0.9 has held such an edit back for a temporary set too, and an upgrade must not let it go.
+    let is_released = observed
+        .set
+        .spec
+        .edit
+        .as_ref()
+        .is_some_and(|edit| edit.renewals.is_none());
+    let others = observed
+        .siblings
+        .iter()
+        .filter(|other| other.is_permanent() || is_released);
+    let is_moved = |key: &&String| others.clone().any(|other| other.lists(key));
+    observed.deletes().iter().filter(is_moved).cloned().collect()
 }
 
 fn overtaken_keys(observed: &Observed, differing: &[String]) -> Vec<String> {
@@ -151,32 +153,41 @@ fn overtaken_keys(observed: &Observed, differing: &[String]) -> Vec<String> {
 
 /// Whether a new request for the latest edit would take back nobody's decision, such as a rejection or a hotfix.
 fn can_renew(observed: &Observed, differing: &[String]) -> bool {
-    let renewals = observed.set.spec.edit.as_ref().and_then(|edit| edit.renewals);
-    let state = request_state::parse(observed.request_state());
-    let was_turned_down = !observed.was_live() && state.is_some_and(RequestState::is_final);
-    observed.set.spec.prune
-        && renewals.is_some_and(|count| count < MAX_RENEWALS)
+    let stamp = observed.set.spec.edit.as_ref().map(|edit| &edit.requested_by);
+    let is_closed = request_state::parse(observed.request_state()).is_some_and(RequestState::is_final);
+    let was_turned_down = !observed.was_live() && (is_closed || observed.is_request_gone());
+    observed.can_order_edits
         && !was_turned_down
-        && observed.earlier_cluster_id().is_none()
+        && stamp.map(|stamp| &stamp.cluster_id) == observed.recovery.cluster_id.as_ref()
         && observed.changed_path().is_none()
         && overtaken_keys(observed, differing).is_empty()
 }
 
-/// Whether the stamp of the latest edit no longer fits what the other sets list.
-fn needs_renewal(observed: &Observed, ownership: &Ownership, differing: &[String]) -> bool {
+/// Returns what the latest edit should prune, if its stamp no longer fits what the other sets list and may be renewed.
+fn find_renewal(observed: &Observed, ownership: &Ownership, differing: &[String]) -> Option<Vec<String>> {
+    let now = Timestamp::from_millis(observed.now.as_millisecond());
+    let scope = renewal_scope(&observed.set.spec, now).filter(|_| can_renew(observed, differing))?;
     let stamped: BTreeSet<_> = observed.deletes().iter().collect();
-    let is_unstamped = |key: &String| ownership.dropped.contains(key) && !stamped.contains(key);
-    if observed.was_live() {
-        // The request lists all keys, so it would also take back any drift.
-        return !differing.is_empty() && differing.iter().all(is_unstamped) && !observed.is_temporary();
-    }
+    let allowed = ownership
+        .dropped
+        .iter()
+        .filter(|key| scope == RenewalScope::AnyKeys || stamped.contains(key));
+    let wanted: BTreeSet<_> = allowed.collect();
+    let is_added = |key: &String| wanted.contains(key) && !stamped.contains(key);
 
-    let needs_to_wait = observed.suppliers.iter().any(|supplier| supplier.is_needed);
-    let is_open_too_early = observed.current_request.is_some() && needs_to_wait;
-    differing.iter().any(is_unstamped)
-        || !moved_keys(observed).is_empty()
-        || is_open_too_early
-        || has_missed_schedule(observed)
+    let is_needed = if observed.was_live() {
+        // The request lists all keys, so it would also take back any drift.
+        !differing.is_empty() && differing.iter().all(is_added) && !observed.is_temporary()
+    } else {
+        let needs_to_wait = observed.suppliers.iter().any(|supplier| supplier.is_needed);
+        let prunes_too_much = observed.live_deletes().iter().any(|key| !wanted.contains(key));
+        differing.iter().any(is_added)
+            || prunes_too_much
+            || !moved_keys(observed).is_empty()
+            || (needs_to_wait && observed.current_request.is_some())
+            || has_missed_schedule(observed)
+    };
+    is_needed.then(|| wanted.into_iter().cloned().collect())
 }
 
 /// Whether `publishAt` has passed before the request could be opened. The nodes would refuse it.
@@ -260,6 +271,7 @@ mod tests {
             comparison: Ok(serde_json::from_value(comparison).expect("a comparison")),
             siblings: Vec::new(),
             records: None,
+            can_order_edits: true,
             path: None,
             projections: Vec::new(),
             suppliers: Vec::new(),

@@ -418,6 +418,7 @@ mod tests {
             comparison: Err(Reason::ClusterUnavailable.with("")),
             siblings: Vec::new(),
             records: None,
+            can_order_edits: true,
             path: None,
             projections: Vec::new(),
             suppliers: Vec::new(),

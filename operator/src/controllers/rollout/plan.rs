@@ -283,7 +283,7 @@ impl Pass<'_> {
     /// or may be the fix without which they stay blocked.
     fn should_make_way(&self, is_unwritable: bool) -> bool {
         let observed = self.observed;
-        let is_replaced = |change| observed.publication(change).is_some_and(|found| found.is_replaced);
+        let is_replaced = |change| observed.is_replaced_by_waiting_change(change);
         let is_outdated = observed.position() == Some(0) && observed.running().any(is_replaced);
         let is_down = |member: &Member<'_>| member.status.was_down && member.status.state == DeliveryState::Failed;
         let is_stuck = is_unwritable || self.members.iter().any(is_down);

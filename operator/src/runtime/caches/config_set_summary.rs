@@ -79,6 +79,16 @@ impl ConfigSetSummary {
         self.status.observed_generation == self.metadata.generation
     }
 
+    /// Whether anything that other sets depend on has changed since `old`.
+    pub(crate) fn has_news_since(&self, old: &Self) -> bool {
+        let (now, before) = (&self.status, &old.status);
+        self.metadata.generation != old.metadata.generation
+            || now.observed_generation != before.observed_generation
+            || now.request_state != before.request_state
+            || now.published_edit != before.published_edit
+            || now.pending_keys != before.pending_keys
+    }
+
     pub fn keys(&self) -> impl Iterator<Item = &String> {
         self.maps().into_iter().flat_map(BTreeMap::keys)
     }

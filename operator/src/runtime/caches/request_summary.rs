@@ -112,6 +112,8 @@ pub struct StatusSummary {
     #[serde(default, skip_serializing)]
     pub(super) published_edit: Option<String>,
     #[serde(default, skip_serializing)]
+    pub(super) request_state: Option<String>,
+    #[serde(default, skip_serializing)]
     pub(crate) pending_keys: BTreeMap<String, PendingKey>,
 }
 

@@ -1,7 +1,7 @@
 //! What random histories do not reach: deleted sets, moves without a safe order, and hotfixes during a wait.
 
 use confman_crds::ConfigSet;
-use confman_operator_testing::api::{assert_contains, conditions};
+use confman_operator_testing::api::{ApiExt as _, assert_contains, conditions};
 use confman_operator_testing::wait::eventually;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
@@ -105,4 +105,47 @@ async fn late_supplier_replaces_the_open_request_and_a_hotfix_stops_the_next() {
     git.resubmit(&outdated).await;
     git.approve("eu").await;
     assert_eq!(git.read("eu").await, json!({"db": 1, "rate": 1}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn key_that_was_deleted_and_set_by_hand_is_not_taken_over() {
+    let cluster = Cluster::serving().await;
+    let git = Repository::new(&cluster, "git".to_owned()).await;
+    git.publish("top", json!({"db": 1, "debug": 1, "token": 1})).await;
+    git.delete("top").await;
+    assert!(
+        git.request("clear", "top", json!({"key": "token", "operation": "Delete"}))
+            .await
+    );
+    assert!(git.request("by-hand", "top", json!({"key": "token", "value": 2})).await);
+
+    git.publish("top", json!({"db": 1})).await;
+    assert_eq!(git.read("top").await, json!({"db": 1, "token": 2}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undone_deletion_is_requested_again_by_a_resubmit() {
+    let cluster = Cluster::serving().await;
+    let git = Repository::new(&cluster, "git".to_owned()).await;
+    git.publish("top", json!({"db": 1, "debug": 1})).await;
+    git.apply("top", json!({"values": {"db": 1}, "prune": true, "undoWindow": "1h"}))
+        .await;
+    git.approve("top").await;
+
+    let (published, _) = git.wait_for("top", "Published").await;
+    let request = published.status.and_then(|status| status.request).expect("a request");
+    let digest = git
+        .requests
+        .must_get(&request)
+        .await
+        .status
+        .and_then(|status| status.digest);
+    let undo = json!({"reviewer": "ada", "decision": "Undo", "reviewedDigest": digest});
+    git.requests.add_review(&request, undo).await.expect("ada may undo");
+    let (undone, _) = git.wait_for("top", "Undone").await;
+    assert_eq!(git.read("top").await, json!({"db": 1, "debug": 1}));
+
+    git.resubmit(&undone).await;
+    git.approve("top").await;
+    assert_eq!(git.read("top").await, json!({"db": 1}));
 }

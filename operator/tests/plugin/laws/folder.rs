@@ -82,7 +82,7 @@ impl Folder {
                 next.set(name).remove(key?);
                 format!("remove {} from {name}", key?)
             }
-            5 if !self.sets.contains_key(&fresh) => {
+            5 if key.is_some() && !self.sets.contains_key(&fresh) => {
                 next.merge(name, &fresh, removed);
                 format!("rename {name} to {fresh} without {removed:?}")
             }
@@ -96,7 +96,7 @@ impl Folder {
                 next.set(&fresh).extend(moved);
                 format!("split {} from {name} into {fresh}", key?)
             }
-            9 | 10 => {
+            9 | 10 if key.is_some() => {
                 let other = self
                     .sets
                     .keys()

@@ -25,6 +25,8 @@ pub(super) struct History<'a> {
     rng: StdRng,
     /// The folder after each commit.
     log: Vec<Folder>,
+    /// What readers had before the last commit.
+    before: Views,
     /// The values of plain requests, whose keys no set ever lists.
     unlisted: BTreeMap<&'static str, Values>,
     /// What has happened, for the message of a failure.
@@ -41,6 +43,14 @@ pub(super) fn reason(set: &ConfigSet) -> &str {
     ready.map_or("", |ready| &ready.reason)
 }
 
+/// Moves in both directions may have no safe order. A set is continued only by one that keeps a key which it has published.
+fn may_follow_unreviewed(first: &str, second: &str) -> bool {
+    let may_drop_last_live_key =
+        ["rename", "merge"].iter().any(|step| second.starts_with(step)) && second.contains("Some");
+    let are_both_moves = first.starts_with("move") && second.starts_with("move");
+    !may_drop_last_live_key && !are_both_moves
+}
+
 impl<'a> History<'a> {
     pub(super) async fn play(cluster: &'a Cluster, seed: u64) {
         let mut rng = StdRng::seed_from_u64(seed);
@@ -50,6 +60,7 @@ impl<'a> History<'a> {
             repository: Repository::new(cluster, format!("s{seed}")).await,
             rng,
             log: Vec::new(),
+            before: Views::new(),
             unlisted: BTreeMap::new(),
             story: Vec::new(),
         };
@@ -73,13 +84,12 @@ impl<'a> History<'a> {
                 let earlier = self.log[self.log.len() - 2].unchanged();
                 self.commit(earlier, "revert".to_owned()).await;
             }
-            // The second commit comes before the first is reviewed. Moves in both directions may have no safe order.
+            // The second commit comes before the first is reviewed.
             3 | 4 => {
                 let first = self.commit_any(|_| true).await;
                 self.story.push("nobody reviews".to_owned());
                 self.wait_until_calm().await;
-                self.commit_any(|second| !(first.starts_with("move") && second.starts_with("move")))
-                    .await;
+                self.commit_any(|second| may_follow_unreviewed(&first, second)).await;
             }
             _ => _ = self.commit_any(|_| true).await,
         }
@@ -96,6 +106,7 @@ impl<'a> History<'a> {
 
     async fn commit(&mut self, folder: Folder, step: String) {
         self.story.push(step);
+        self.before = self.repository.views().await;
         self.repository.sync(&folder, &mut self.rng).await;
         self.log.push(folder);
         if self.rng.random_bool(0.05) {
@@ -167,12 +178,12 @@ impl<'a> History<'a> {
     /// Approves whatever waits, in a random order, until everything is `Ready`. With `rejects`, the first request is
     /// rejected, and resubmitted once nothing else moves.
     async fn review(&mut self, mut rejects: bool) {
-        let (started, before) = (Instant::now(), self.repository.views().await);
+        let started = Instant::now();
         let mut rejected = None;
         loop {
             let sets = self.repository.list_sets().await;
             let views = self.repository.views().await;
-            self.check_no_gap(&before, &views);
+            self.check_no_gap(&views);
             let Some(fault) = self.find_fault(&sets, &views) else {
                 return;
             };
@@ -209,11 +220,11 @@ impl<'a> History<'a> {
         }
     }
 
-    fn check_no_gap(&self, before: &Views, now: &Views) {
+    fn check_no_gap(&self, now: &Views) {
         for place in PLACES {
             let mut listed = self.folder().own(PARENT);
             listed.extend(self.folder().own(place));
-            for key in listed.keys().filter(|key| before[place].contains_key(*key)) {
+            for key in listed.keys().filter(|key| self.before[place].contains_key(*key)) {
                 assert!(
                     now[place].contains_key(key),
                     "law 2: {place} lacks {key} after {:#?}",

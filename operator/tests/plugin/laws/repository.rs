@@ -57,7 +57,7 @@ impl Repository {
     }
 
     fn path(&self, place: &str) -> String {
-        let parent = format!("/teams/payments/{}", self.id);
+        let parent = format!("/{}", self.id);
         if place == PARENT {
             parent
         } else {
@@ -67,7 +67,10 @@ impl Repository {
 
     async fn declare_places(&self) {
         for place in PLACES {
-            let spec = json!({"clusterRef": {"name": "demo"}, "path": self.path(place)});
+            let mut spec = json!({"clusterRef": {"name": "demo"}, "path": self.path(place)});
+            if place == PARENT {
+                spec["roles"] = json!({"publisher": ["user:ada"]});
+            }
             let name = self.name(place);
             self.namespaces
                 .must_create(json!({"metadata": {"name": name}, "spec": spec}))

@@ -176,7 +176,13 @@ async fn corrected_path_closes_open_requests_and_its_sets_publish_again() {
     }
 
     let orphaned = "still grant roles, although their ConfigNamespace was deleted: /teams/payments.";
-    kubectl.wait_output("platform", "confman doctor", orphaned).await;
+    kubectl
+        .wait_output("platform", &format!("get {DEMO} -o json"), orphaned)
+        .await;
+    assert_contains(
+        &kubectl.0.capture("kubectl confman doctor --context platform").0,
+        "OrphanedPaths",
+    );
     let mut without_roles = World::payments_spec();
     without_roles["roles"] = json!({});
     kubectl.apply("platform", "ConfigNamespace/old", &without_roles);

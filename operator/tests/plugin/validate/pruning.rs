@@ -55,7 +55,7 @@ fn move_is_refused_only_without_a_safe_order() {
         &base,
         &swapped,
         "",
-        1,
+        3,
         &["no order is safe", "down (in eu)", "up (in shop)"],
     );
 
@@ -66,7 +66,7 @@ fn move_is_refused_only_without_a_safe_order() {
         &base,
         &moved_down,
         " --final /shop/down",
-        1,
+        3,
         &["no order is safe", "down (in eu)"],
     );
 }

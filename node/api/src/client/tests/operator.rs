@@ -55,7 +55,7 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
         }
         RouteId::ManagedKeys => drop(client.list_managed_keys(&sample_key().0).await),
         RouteId::RecordManagedKeys => {
-            let record = serde_json::json!({"namespace": "/apps", "set": "shop", "keys": [], "isEmptied": false});
+            let record = serde_json::json!({"namespace": "/apps", "set": "shop", "keys": []});
             let command = serde_json::from_value(serde_json::json!({"record": record, "replaces": []}));
             drop(client.record_managed_keys(&command.expect("a command")).await);
         }

@@ -23,7 +23,7 @@ use crate::http::request_names::ReadableNames;
 use crate::readers::ReaderRecord;
 use crate::time::now;
 
-const MAX_LISTED_KEYS: usize = 10;
+const MAX_LISTED_KEYS: usize = RolloutChangeView::MAX_KEYS;
 pub(super) const ALL_CONFIG_MAPS: &str = "ConfigMaps";
 const KEPT: &str = "stays with the readers that it has reached";
 

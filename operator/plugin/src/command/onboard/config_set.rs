@@ -52,7 +52,7 @@ pub(super) fn desired(
     } else {
         let name = unused_name(input, state, &[]);
         notes.extend(first.filter(|it| !is_timed(it)).map(|it| drift_note(it, &name)));
-        empty(input, &name)
+        empty(input, state, &name, notes)
     };
     let missing = sources.entries.iter().filter(|(key, _)| !listed.contains_key(**key));
     let mut files = Vec::new();
@@ -121,12 +121,27 @@ pub(super) fn unused_name(input: &Input, state: &State, planned: &[String]) -> S
     name
 }
 
-pub(super) fn empty(input: &Input, name: &str) -> ConfigSet {
+pub(super) fn empty(input: &Input, state: &State, name: &str, notes: &mut Vec<String>) -> ConfigSet {
+    // The new set may continue a deleted one, and onboarding must delete nothing.
+    let specs = state
+        .config_sets()
+        .filter(|(set, _)| input.fills(set))
+        .map(|(set, _)| &set.spec);
+    let listed: BTreeMap<_, _> = specs.flat_map(listed_values).flatten().collect();
+    let prune = input.live_digests.keys().all(|key| listed.contains_key(key));
+    if !prune {
+        notes.push(format!(
+            "{} has keys that no ConfigSet lists, so {name} does not prune. Once it is Ready, check its column NOTE, and set \
+             spec.prune to true",
+            input.args.path
+        ));
+    }
+
     let spec = ConfigSetSpec {
         namespace_ref: NamespaceRef {
             name: input.name.clone(),
         },
-        prune: true,
+        prune,
         ..ConfigSetSpec::default()
     };
     let mut set = ConfigSet::new(name, spec);

@@ -272,6 +272,17 @@ impl Observed<'_> {
         self.publications.iter().find(|found| found.index == change.index)
     }
 
+    /// Whether a key of `change` has a later version that is not being tested with it.
+    pub(crate) fn is_replaced_by_waiting_change(&self, change: &RolloutChangeView) -> bool {
+        let may_share_key = |later: &RolloutChangeView| {
+            let is_cut_short = later.keys.len().max(change.keys.len()) >= RolloutChangeView::MAX_KEYS;
+            is_cut_short || later.keys.iter().any(|key| change.keys.contains(key))
+        };
+        let changes = self.state.view.changes.iter();
+        let mut waiting = changes.filter(|later| later.index > change.index && !is_running(later));
+        self.publication(change).is_some_and(|found| found.is_replaced) && waiting.any(may_share_key)
+    }
+
     /// Whether every reader has later changes of all keys of `change`.
     pub(crate) fn is_fixed(&self, change: &RolloutChangeView) -> bool {
         let changes = self.state.view.changes.iter();

@@ -74,6 +74,19 @@ fn second_publish_queues_unless_it_replaces_first() {
 }
 
 #[test]
+fn unrelated_change_does_not_join_a_canary_that_has_a_replaced_change() {
+    let mut world = projected(Deployment);
+    world.publish("colour", "red");
+    world.run_until_status("Soaking", "");
+    world.publish("colour", "green");
+    world.run_until(|world| world.reached("green") == [2, 0]);
+    world.publish("size", "large");
+    world.run_until(|world| world.reached("green")[1] > 0);
+    assert_eq!(world.reached("large"), [0, 0]);
+    world.deliver(&[]);
+}
+
+#[test]
 fn undo_unblocks_stuck_stateful_set() {
     for writes in WRITE_LIMITS {
         let mut world = projected(StatefulSet).killed_after(writes);

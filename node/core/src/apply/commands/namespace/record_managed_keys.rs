@@ -3,6 +3,7 @@
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, check_kubernetes_name};
 use crate::apply::journal::Journal;
+use crate::managed_keys::ManagedKeys;
 use crate::outcome::Outcome;
 use crate::proposal::RecordManagedKeys;
 use crate::state::{Change, StateView};
@@ -26,7 +27,10 @@ pub(crate) fn apply<V: StateView>(
     journal.put(if record.keys.is_empty() {
         forget(&record.set)
     } else {
-        Change::PutManagedKeys(Box::new(record.clone()))
+        Change::PutManagedKeys(Box::new(ManagedKeys {
+            recorded_at: context.time,
+            ..record.clone()
+        }))
     });
     Ok(journal.finish(Outcome::ManagedKeysRecorded))
 }

@@ -135,7 +135,7 @@ fn new_part(input: &Input, state: &State, parts: &[Part], notes: &mut Vec<String
         ));
     }
     Part {
-        set: config_set::empty(input, &name),
+        set: config_set::empty(input, state, &name, notes),
         size: Size::default(),
         has_drifted: false,
         has_grown: false,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_api::internal::{ManagedKeys, Operation};
 use confman_api::setting_name::show_keys;
 use confman_translate::config_set::{abandoned_message, inherits, not_pruned_message};
@@ -119,7 +119,7 @@ fn find_heir<'a>(
         namespace: path.clone(),
         set: deleted.to_owned(),
         keys: keys.iter().filter_map(|key| ConfigKey::parse(key).ok()).collect(),
-        is_emptied: false,
+        recorded_at: Timestamp::default(),
     };
     record.find_heir(
         sets.iter()

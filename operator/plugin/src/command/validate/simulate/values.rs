@@ -97,9 +97,7 @@ impl<'a> Simulation<'a> {
     }
 
     fn report_unpublished(&mut self, pending: Vec<Submission<'a>>) {
-        // A supplier with an error of its own is published once that is corrected, unless the pruned key is what refuses it.
-        let is_stuck = |it: &&Submission<'_>| matches!(it.rejection, None | Some(Rejection::FinalKey { .. }));
-        let stuck: BTreeSet<_> = pending.iter().filter(is_stuck).map(|it| &it.manifest.id).collect();
+        let stuck = find_stuck(&pending);
         for mut submission in pending {
             let blockers = submission.suppliers.iter().filter(|(_, set)| stuck.contains(set));
             let keys: Vec<_> = blockers
@@ -306,6 +304,24 @@ impl<'a> Simulation<'a> {
             };
             spec = rest;
             rejection = next;
+        }
+    }
+}
+
+/// Returns the sets that wait for each other, or for one that a final key refuses. A set with any other error is
+/// published once that is corrected, and so are those that wait for it.
+fn find_stuck<'a>(pending: &[Submission<'a>]) -> BTreeSet<&'a ObjectId> {
+    let mut stuck: BTreeSet<_> = pending.iter().map(|submission| &submission.manifest.id).collect();
+    loop {
+        let count = stuck.len();
+        for submission in pending {
+            let is_waiting = submission.suppliers.iter().any(|(_, set)| stuck.contains(set));
+            if !is_waiting && !matches!(submission.rejection, Some(Rejection::FinalKey { .. })) {
+                stuck.remove(&submission.manifest.id);
+            }
+        }
+        if stuck.len() == count {
+            return stuck;
         }
     }
 }
