@@ -82,7 +82,7 @@ async fn operator_renews_an_edit_and_changes_nothing_else() {
 
     let renewed = operator.merge("app", &renewal).await.expect("the operator renews");
     let request = config_set::build_request(&renewed).expect("it is stamped");
-    assert_eq!(request.spec.keys().collect::<Vec<_>>(), ["debug", "host", "port"]);
+    assert_eq!(request.spec.keys().collect::<Vec<_>>(), ["host", "port", "debug"]);
     let by = request.spec.requested_by.expect("a requester");
     assert_eq!((by.username.as_str(), &by.time), ("ada", &first.requested_by.time));
     assert_ne!(by.nonce, first.requested_by.nonce);

@@ -43,5 +43,5 @@ async fn random_commits_keep_the_laws() {
 /// Each request is published as soon as it is open, as with an approved pull request.
 #[tokio::test(flavor = "multi_thread")]
 async fn random_commits_keep_the_laws_without_review() {
-    play(json!({"workflow": {"minApprovers": 0}})).await;
+    play(json!({"workflow": {"requireApproval": false, "minApprovers": 0}})).await;
 }
