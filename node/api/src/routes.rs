@@ -338,8 +338,8 @@ routes! {
     NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Courier, "Reads a namespace's status", NAMESPACE_STATUS_PARAMS;
     CompareValues: Internal Post "/internal/v1/compare", Courier, "Lists the live values whose digests differ", NONE;
     ManagedKeys: Internal Get "/internal/v1/managed-keys", Courier,
-        "Lists the keys that each ConfigSet of a namespace manages", NAMESPACE_STATUS_PARAMS;
-    RecordManagedKeys: Internal Put "/internal/v1/managed-keys", Courier, "Records the keys that a ConfigSet manages", NONE;
+        "Lists the keys that each `ConfigSet` of a namespace manages", NAMESPACE_STATUS_PARAMS;
+    RecordManagedKeys: Internal Put "/internal/v1/managed-keys", Courier, "Records the keys that a `ConfigSet` manages", NONE;
     Projection: Internal Get "/internal/v1/projection", Courier,
         "Reads the published values of a projected namespace, as files", PROJECTION_PARAMS;
     Publications: Internal Get "/internal/v1/publications", Courier,

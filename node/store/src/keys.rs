@@ -300,7 +300,7 @@ pub(crate) fn managed_keys_prefix(namespace: &NamespacePath) -> Vec<u8> {
     Key::new(MANAGED_KEYS_PREFIX).push_segment(namespace.as_str()).build()
 }
 
-pub(crate) fn managed_keys_key(namespace: &NamespacePath, set: &str) -> Vec<u8> {
+pub fn managed_keys_key(namespace: &NamespacePath, set: &str) -> Vec<u8> {
     Key(managed_keys_prefix(namespace)).push_str(set).build()
 }
 

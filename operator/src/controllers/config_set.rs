@@ -138,7 +138,7 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
         return Ok(None);
     }
     let reach = delivery::Reach::of(summary, context.stores());
-    let Some((observed, client)) = observe::observe(summary, context).await? else {
+    let Some((observed, client)) = Box::pin(observe::observe(summary, context)).await? else {
         return Ok(Some(RESYNC_INTERVAL));
     };
     let mut plan = plan::plan(&observed, true);

@@ -24,6 +24,7 @@ fn number_from(variable: &str) -> Option<u64> {
 }
 
 /// Plays `CONFMAN_MANIFEST_SEEDS` histories from `SEED` on, or else a few fixed ones.
+#[expect(clippy::print_stdout, reason = "a long run shows its progress")]
 async fn play(defaults: Value) {
     let count = number_from("CONFMAN_MANIFEST_SEEDS");
     let first = count.and(number_from("SEED")).unwrap_or(1);

@@ -223,7 +223,7 @@ impl View<Overlay> {
                 self.put(key, &*health);
             }
             Change::PutManagedKeys(record) => {
-                self.put(keys::managed_keys_key(&record.namespace, &record.set), &*record)
+                self.put(keys::managed_keys_key(&record.namespace, &record.set), &*record);
             }
             Change::DeleteManagedKeys { namespace, set } => self.delete_row(keys::managed_keys_key(&namespace, &set)),
             Change::PutIdempotency(record) => {

@@ -1,6 +1,6 @@
 //! Types that the `ConfigSet` controller's steps share, and accessors for a `PublishRequest`'s status.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +12,6 @@ use confman_translate::FieldError;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::order::Supplier;
-use super::ownership::Ownership;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
@@ -262,4 +261,17 @@ pub(super) fn changed_keys(request: &PublishRequest) -> Vec<String> {
 pub(super) fn find_condition<'a>(request: &'a PublishRequest, type_: &str) -> Option<&'a Condition> {
     let mut conditions = request.status.iter().flat_map(|status| &status.conditions);
     conditions.find(|condition| condition.type_ == type_)
+}
+
+/// The keys of a set before this reconcile acts.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Ownership {
+    /// The keys that it lists, and those that it is handing over to another set.
+    pub(super) kept: BTreeSet<String>,
+    /// The live keys that no set lists any more.
+    pub(super) dropped: BTreeSet<String>,
+    /// The deleted sets that it continues, or of which nothing is left.
+    pub(super) replaced_sets: Vec<String>,
+    /// The live keys of the deleted sets that no set continues, by set. Only the first set of a namespace reports them.
+    pub(super) abandoned: BTreeMap<String, Vec<String>>,
 }

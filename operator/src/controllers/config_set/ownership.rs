@@ -11,21 +11,8 @@ use confman_crds::PublishRequest;
 use confman_translate::projection::is_deployed;
 use kube::ResourceExt as _;
 
-use super::model::{EditState, Observed, changed_keys, is_published};
+use super::model::{EditState, Observed, Ownership, changed_keys, is_published};
 use crate::request_state;
-
-/// The keys of a set before this reconcile acts.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Ownership {
-    /// The keys that it lists, and those that it is handing over to another set.
-    kept: BTreeSet<String>,
-    /// The live keys that no set lists any more.
-    pub(super) dropped: BTreeSet<String>,
-    /// The deleted sets that it continues, or of which nothing is left.
-    replaced_sets: Vec<String>,
-    /// The live keys of the deleted sets that no set continues, by set. Only the first set of a namespace reports them.
-    pub(super) abandoned: BTreeMap<String, Vec<String>>,
-}
 
 impl Ownership {
     pub(super) fn of(observed: &Observed) -> Self {

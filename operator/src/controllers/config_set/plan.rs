@@ -10,8 +10,7 @@ use confman_translate::config_set::{RenewalScope, renewal_scope};
 use jiff::SignedDuration;
 use kube::ResourceExt;
 
-use super::model::{EditState, Observed, Plan, RequestRef, is_final};
-use super::ownership::Ownership;
+use super::model::{EditState, Observed, Ownership, Plan, RequestRef, is_final};
 use crate::reason::Reason;
 use crate::request_state;
 

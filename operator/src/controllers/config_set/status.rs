@@ -11,9 +11,8 @@ use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
 
-use super::model::{EditState, Observed, Plan, find_condition, stored_state};
+use super::model::{EditState, Observed, Ownership, Plan, find_condition, stored_state};
 use super::order::Supplier;
-use super::ownership::Ownership;
 use crate::controllers::governance::resubmit_commands;
 use crate::reason::{Cause, Reason};
 use crate::request_state;

@@ -96,6 +96,7 @@ fn sample_keys() -> Vec<(&'static str, Vec<u8>)> {
             "idempotency-by-end",
             keys::idempotency_expiry_index_key(time(0), digest),
         ),
+        ("managed-keys", keys::managed_keys_key(&namespace, "main")),
         ("version", keys::version_key(&namespace, &key, 258)),
         ("audit-event", keys::audit_event_key(258, 3)),
         ("settings-record", keys::settings_record_key(258, 3)),

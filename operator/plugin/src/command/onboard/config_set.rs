@@ -131,8 +131,8 @@ pub(super) fn empty(input: &Input, state: &State, name: &str, notes: &mut Vec<St
     let prune = input.live_digests.keys().all(|key| listed.contains_key(key));
     if !prune {
         notes.push(format!(
-            "{} has keys that no ConfigSet lists, so {name} does not prune. Once it is Ready, check its column NOTE, and set \
-             spec.prune to true",
+            "{} has keys that no ConfigSet lists, so {name} does not prune. Once it is Ready, check its column \
+             NOTE, and set spec.prune to true",
             input.args.path
         ));
     }
