@@ -170,6 +170,9 @@ impl App {
             Consistency::AtLeast(index) if !is_applied(index) => {
                 Box::pin(ctx.long_wait_without_slot(wait_for(requested))).await
             }
+            Consistency::Stale if self.reader.is_behind_since_start() => {
+                Box::pin(ctx.long_wait_without_slot(wait_for(requested))).await
+            }
             Consistency::AtLeast(_) | Consistency::Stale | Consistency::Linearizable => wait_for(requested).await,
         }?;
         read_point.check_max_age(max_age).map_err(|error| read_problem(&error))

@@ -20,6 +20,7 @@ pub mod log_integrity;
 pub mod membership;
 pub mod network;
 pub mod peer_auth;
+pub(crate) mod peer_ips;
 pub mod peers;
 pub mod propose;
 pub(crate) mod purge;

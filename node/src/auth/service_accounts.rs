@@ -21,6 +21,8 @@ pub use crate::compat::auth_service_accounts::*;
 
 /// Name of the file that holds the issuer's URL, exactly as in the tokens' `iss` claim.
 const ISSUER_FILE: &str = "issuer";
+/// Name of the optional file with the URL of the issuer before, whose tokens pods may still have.
+const PREVIOUS_ISSUER_FILE: &str = "previous-issuer";
 const JWKS_FILE: &str = "jwks";
 /// The audience (`aud` claim) that a `ServiceAccount` token must have.
 const AUDIENCE: &str = "confman";
@@ -73,10 +75,31 @@ fn is_cloud_provider_host(host: &str) -> bool {
     }
 }
 
+/// What the directory holds.
+#[derive(PartialEq, Eq)]
+pub(super) struct Mounted {
+    current: Arc<Issuer>,
+    /// It has the keys of `current`.
+    previous: Option<Issuer>,
+}
+
+impl Mounted {
+    /// Adds both issuers to `identity`, unless admins have approved one that takes the place of `current`.
+    pub(super) fn add_to(&self, identity: Identity) -> Identity {
+        let mut identity = add_mounted_issuer(identity, Some(&self.current));
+        if identity.issuers.contains(&self.current) {
+            let is_new = |previous: &Issuer| identity.issuers.iter().all(|known| known.url != previous.url);
+            let previous = self.previous.clone().filter(is_new);
+            identity.issuers.extend(previous);
+        }
+        identity
+    }
+}
+
 /// The currently mounted `ServiceAccount` token issuer. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct ServiceAccountIssuer {
-    issuer: Arc<ArcSwapOption<Issuer>>,
+    issuer: Arc<ArcSwapOption<Mounted>>,
     discovery: KeyDiscovery,
 }
 
@@ -96,6 +119,11 @@ impl ServiceAccountIssuer {
 
     /// Returns the mounted issuer, if any. The `Arc` stays pointer-equal until the issuer changes.
     pub fn issuer(&self) -> Option<Arc<Issuer>> {
+        self.mounted().map(|mounted| Arc::clone(&mounted.current))
+    }
+
+    /// The `Arc` stays pointer-equal until the files change.
+    pub(super) fn mounted(&self) -> Option<Arc<Mounted>> {
         self.issuer.load_full()
     }
 
@@ -124,11 +152,11 @@ impl ServiceAccountIssuer {
         }
     }
 
-    fn set_issuer(&self, found: Option<Issuer>) {
+    fn set_issuer(&self, found: Option<Mounted>) {
         if self.issuer.load().as_deref() == found.as_ref() {
             return;
         }
-        let url = found.as_ref().map(|issuer| issuer.url.as_str());
+        let url = found.as_ref().map(|mounted| mounted.current.url.as_str());
         tracing::info!(url, "the ServiceAccount token issuer or its keys changed");
         self.issuer.store(found.map(Arc::new));
     }
@@ -150,13 +178,18 @@ fn log_load_error(error: &str) {
 }
 
 /// Reads the issuer from the files in `dir`. Returns `None` if neither file exists.
-fn read_issuer(dir: &Path) -> Result<Option<Issuer>, LoadError> {
+fn read_issuer(dir: &Path) -> Result<Option<Mounted>, LoadError> {
     let read_file = |name| match std::fs::read_to_string(dir.join(name)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         found => found.map(Some),
     };
     match (read_file(ISSUER_FILE)?, read_file(JWKS_FILE)?) {
-        (Some(url), Some(jwks)) => build_issuer(url.trim(), jwks).map(Some),
+        (Some(url), Some(jwks)) => {
+            // A previous issuer that never worked must not keep out the one that replaces it.
+            let previous = read_file(PREVIOUS_ISSUER_FILE)?.and_then(|url| build_issuer(url.trim(), jwks.clone()).ok());
+            let current = Arc::new(build_issuer(url.trim(), jwks)?);
+            Ok(Some(Mounted { current, previous }))
+        }
         (None, None) => Ok(None),
         (Some(_), None) | (None, Some(_)) => Err(LoadError::Incomplete),
     }
@@ -200,7 +233,8 @@ pub(super) mod tests {
     pub(in crate::auth) fn load_mounted_issuer(url: &str, jwks: &str) -> Issuer {
         let dir = tempfile::tempdir().expect("a temporary directory");
         write_mount(dir.path(), url, jwks);
-        read_issuer(dir.path()).expect("it can be used").expect("an issuer")
+        let mounted = read_issuer(dir.path()).expect("it can be used").expect("an issuer");
+        Arc::unwrap_or_clone(mounted.current)
     }
 
     fn write_mount(dir: &Path, url: &str, jwks: &str) {

@@ -14,7 +14,7 @@ use confman_core::identity::{Identity, Issuer};
 use confman_core::ids::ClusterId;
 use confman_core::state::StateView as _;
 
-use super::service_accounts::{ServiceAccountIssuer, add_mounted_issuer};
+use super::service_accounts::{Mounted, ServiceAccountIssuer};
 pub use crate::compat::auth_source::*;
 
 /// The authenticator's source of settings and keys. It is queried on every request, so implementations must use only
@@ -58,7 +58,7 @@ struct CachedIdentity {
     /// comparison.
     cluster: Option<Arc<ClusterRecord>>,
     /// The mounted issuer that was merged, held to keep its address from being reused.
-    mounted: Option<Arc<Issuer>>,
+    mounted: Option<Arc<Mounted>>,
     identity: Arc<Identity>,
 }
 
@@ -74,15 +74,21 @@ impl StateAuthSource {
 
 impl AuthSource for StateAuthSource {
     fn identity(&self) -> Arc<Identity> {
-        let (cluster, mounted) = (self.state.cluster(), self.service_accounts.issuer());
+        let (cluster, mounted) = (self.state.cluster(), self.service_accounts.mounted());
         let cached = self.cached.load();
         if is_same_allocation(cluster.as_ref(), cached.cluster.as_ref())
             && is_same_allocation(mounted.as_ref(), cached.mounted.as_ref())
         {
             return Arc::clone(&cached.identity);
         }
-        let merged = cluster.as_ref().map(|cluster| cluster.identity.clone());
-        let merged = add_mounted_issuer(merged.unwrap_or_default(), mounted.as_deref());
+        let approved = cluster
+            .as_ref()
+            .map(|cluster| cluster.identity.clone())
+            .unwrap_or_default();
+        let merged = match &mounted {
+            Some(mounted) => mounted.add_to(approved),
+            None => approved,
+        };
         // Installing a snapshot may reallocate equal settings; keep the old `Arc` in that case.
         let identity = if merged == *cached.identity {
             Arc::clone(&cached.identity)

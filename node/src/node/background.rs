@@ -81,6 +81,8 @@ impl Components {
         tracker.spawn(pull_requests::run(checker, leading(), stop()));
         tracker.spawn(self.app.rotation.clone().run(proposer(), leading(), stop()));
         tracker.spawn(self.app.metrics.clone().count_leader_changes(raft(), stop()));
+        let peer_ips = &self.peers.connector().peer_ips;
+        tracker.spawn(peer_ips.save_changes(options.data_dir.clone(), stop()));
         tracker.spawn(self.bootstrap.clone().persist_cluster_id(stop()));
     }
 }

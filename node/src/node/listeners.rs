@@ -129,7 +129,8 @@ impl Components {
             self.store.reader.clone(),
             self.freshness.clone(),
             self.app.metrics.clone(),
-        );
+        )
+        .with_peer_ips(self.peers.connector().peer_ips.clone());
         let from_members = InterceptedService::new(service, peer_auth);
         let checked = InterceptedService::new(from_members, CheckHeaders::exact(local_node.clone()));
         let checked_bootstrap = InterceptedService::new(bootstrap, CheckHeaders::any_target(local_node));

@@ -13,6 +13,7 @@ use crate::budget::large_work;
 use crate::net::tls::{NodeCertificate, TlsDirectory};
 use crate::raft::channel::Connector;
 use crate::raft::log_integrity::PersistedRaftState;
+use crate::raft::peer_ips::PeerIps;
 use crate::raft::peers::Peers;
 use crate::raft::wire::LocalPeer;
 use crate::raft::{self, Raft};
@@ -30,7 +31,8 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
         node_id: store.identity.get().node_id,
     };
     let client_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_client));
-    let peers = Peers::new(local_node.clone(), Connector::new(client_tls));
+    let connector = Connector::new(client_tls).with_peer_ips(PeerIps::load(&options.data_dir).await);
+    let peers = Peers::new(local_node.clone(), connector);
     let Store {
         mut log,
         mut state_machine,

@@ -2,23 +2,29 @@
 //! connections, so that a snapshot or a flood of writes does not delay heartbeats.
 
 use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt as _;
+use futures::future::select_ok;
 use http::Uri;
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, ToSocketAddrs};
 use tokio_rustls::TlsConnector;
 use tokio_util::either::Either;
 use tonic::transport::{Channel, Endpoint};
 
+use super::peer_ips::PeerIps;
 use crate::net::tls::Reloadable;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Longer than `CONNECT_TIMEOUT`, because a TLS handshake needs CPU time on both machines, which may be busy.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a peer's last known IP address is tried before DNS is asked too.
+const DNS_DELAY: Duration = Duration::from_millis(100);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
 const STREAM_WINDOW_BYTES: u32 = 8 << 20;
@@ -28,6 +34,7 @@ const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 #[derive(Clone)]
 pub struct Connector {
     tls: Option<Reloadable<ClientConfig>>,
+    pub(crate) peer_ips: PeerIps,
 }
 
 /// The connections to one peer. Each connects on first use, and reconnects when it breaks.
@@ -43,7 +50,12 @@ pub struct PeerChannels {
 impl Connector {
     /// `tls` is `None` only for a single node on loopback.
     pub fn new(tls: Option<Reloadable<ClientConfig>>) -> Self {
-        Self { tls }
+        let peer_ips = PeerIps::default();
+        Self { tls, peer_ips }
+    }
+
+    pub(crate) fn with_peer_ips(self, peer_ips: PeerIps) -> Self {
+        Self { peer_ips, ..self }
     }
 
     /// Creates the four channels to the peer at `address`, given as `host:port`.
@@ -63,20 +75,34 @@ impl Connector {
             .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
             .keep_alive_timeout(KEEPALIVE_TIMEOUT)
             .keep_alive_while_idle(true);
-        let tls = self.tls.clone();
-        let connect = tower::service_fn(move |uri: Uri| connect(uri, tls.as_ref().map(|tls| tls.load_full())));
+        let Self { tls, peer_ips } = self.clone();
+        let connect = tower::service_fn(move |uri: Uri| {
+            let known_ip = uri.host().and_then(|host| peer_ips.get(host));
+            connect(uri, known_ip, tls.as_ref().map(|tls| tls.load_full()))
+        });
         Ok(endpoint.connect_with_connector_lazy(connect))
     }
 }
 
 type PeerIo = TokioIo<Either<TcpStream, tokio_rustls::client::TlsStream<TcpStream>>>;
 
-async fn connect(uri: Uri, tls: Option<Arc<ClientConfig>>) -> io::Result<PeerIo> {
+/// Connects to the peer at its last known IP address or at the one in DNS, whichever proves its name first.
+async fn connect(uri: Uri, known_ip: Option<IpAddr>, tls: Option<Arc<ClientConfig>>) -> io::Result<PeerIo> {
     let missing = |part: &str| io::Error::other(format!("the peer's address has no {part}"));
     let host = uri.host().ok_or_else(|| missing("host"))?;
     let port = uri.port_u16().ok_or_else(|| missing("port"))?;
     let host = without_brackets(host);
-    let tcp = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await??;
+    let by_name = open((host, port), host, tls.clone());
+    let Some(ip) = known_ip else {
+        return by_name.await;
+    };
+    let by_name = tokio::time::sleep(DNS_DELAY).then(|()| by_name);
+    let (connection, _) = select_ok([open((ip, port), host, tls).boxed(), by_name.boxed()]).await?;
+    Ok(connection)
+}
+
+async fn open(address: impl ToSocketAddrs, host: &str, tls: Option<Arc<ClientConfig>>) -> io::Result<PeerIo> {
+    let tcp = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
     tcp.set_nodelay(true)?;
     let Some(config) = tls else {
         return Ok(TokioIo::new(Either::Left(tcp)));

@@ -62,6 +62,11 @@ impl Freshness {
         state.advance(applied);
         state.fresh_at.map(|at| at.elapsed())
     }
+
+    /// Whether a leader has confirmed the state at index `applied` within the time of an election.
+    pub(super) fn is_recent(&self, applied: u64) -> bool {
+        self.age(applied).is_some_and(|age| age < Duration::from_secs(3))
+    }
 }
 
 #[cfg(test)]

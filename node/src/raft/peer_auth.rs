@@ -15,9 +15,10 @@ use tonic::{Request, Status};
 use super::Raft;
 use super::channel::without_brackets;
 use super::freshness::Freshness;
+use super::peer_ips::PeerIps;
 use super::wire::sender_id;
 pub use crate::compat::raft_peer_auth::*;
-use crate::net::remote::PeerCertificates;
+use crate::net::remote::{PeerCertificates, RemoteAddress};
 use crate::net::tls::is_for_host;
 use crate::telemetry::metrics::Metrics;
 
@@ -32,6 +33,7 @@ pub struct PeerAuthInterceptor {
     state: StateReader,
     freshness: Freshness,
     metrics: Metrics,
+    peer_ips: PeerIps,
 }
 
 impl PeerAuthInterceptor {
@@ -41,14 +43,30 @@ impl PeerAuthInterceptor {
             state,
             freshness,
             metrics,
+            peer_ips: PeerIps::default(),
         }
+    }
+
+    /// Records in `peer_ips` where each authenticated member calls from.
+    pub(crate) fn with_peer_ips(self, peer_ips: PeerIps) -> Self {
+        Self { peer_ips, ..self }
     }
 
     /// Returns the reason to reject a call that claims to come from node `from` and presents the certificate `leaf`, or
     /// `None` to accept it.
-    fn rejection_reason(&self, from: NodeId, leaf: &CertificateDer<'_>) -> Option<String> {
+    fn rejection_reason(
+        &self,
+        from: NodeId,
+        leaf: &CertificateDer<'_>,
+        remote: Option<&RemoteAddress>,
+    ) -> Option<String> {
         match self.host_of(from) {
-            Some(host) if is_for_host(leaf, &host) => None,
+            Some(host) if is_for_host(leaf, &host) => {
+                if let Some(RemoteAddress(ip)) = remote {
+                    self.peer_ips.record(&host, ip.to_canonical());
+                }
+                None
+            }
             Some(host) => Some(format!(
                 "the certificate is not that of node {from}, which is at {host}"
             )),
@@ -95,7 +113,8 @@ impl Interceptor for PeerAuthInterceptor {
         let Some(leaf) = certificates.and_then(|PeerCertificates(chain)| chain.first()) else {
             return Ok(request);
         };
-        let rejection = sender_id(request.metadata()).and_then(|from| self.rejection_reason(from, leaf));
+        let remote = request.extensions().get::<RemoteAddress>();
+        let rejection = sender_id(request.metadata()).and_then(|from| self.rejection_reason(from, leaf, remote));
         let Some(rejection) = rejection else {
             return Ok(request);
         };

@@ -1,8 +1,10 @@
 //! The only read path. `Reader::wait_for` delays a read until the local state meets the requested consistency, and
 //! reports how fresh it is. The caller then reads from the local state.
 //!
-//! A stale read does not wait. A read at an index waits until that index is applied. A linearizable read first gets a
-//! read index from the leader.
+//! A stale read waits only on a restarted node that is behind a leader. A read at an index waits until that index is
+//! applied. A linearizable read first gets a read index from the leader.
+
+mod startup;
 
 use std::time::Duration;
 
@@ -10,13 +12,15 @@ use confman_api::limits;
 use confman_api::reading::Consistency;
 use confman_replication::leader::{Leader, leader_retry_delay, wait_for_metrics_change};
 use confman_replication::read::{INDEX_TIMEOUT, POLICY, can_serve};
-use confman_store::{StateReader, TypeConfig};
+use confman_store::types::NodeId;
+use confman_store::{Member, StateReader, TypeConfig};
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver as _;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use self::startup::PeerLeader;
 pub use crate::compat::raft_read::*;
 use crate::raft::Raft;
 use crate::raft::freshness::Freshness;
@@ -82,6 +86,7 @@ pub struct Reader {
     state: StateReader,
     freshness: Freshness,
     read_index_requests: mpsc::Sender<IndexResponder>,
+    peer_leader: watch::Receiver<PeerLeader>,
 }
 
 impl Reader {
@@ -95,12 +100,18 @@ impl Reader {
         stop: CancellationToken,
     ) -> (Self, impl Future<Output = ()> + Send + 'static) {
         let (read_index_requests, receiver) = mpsc::channel(limits::CONCURRENT_REQUESTS.value);
-        let task = serve_read_indexes(raft.clone(), peers, receiver, stop);
+        let serving = serve_read_indexes(raft.clone(), peers.clone(), receiver, stop.clone());
+        let (answer, peer_leader) = watch::channel(PeerLeader::NotAskedYet);
         let reader = Self {
             raft,
             state,
             freshness,
             read_index_requests,
+            peer_leader,
+        };
+        let asking = stop.run_until_cancelled_owned(startup::ask_until_caught_up(reader.clone(), peers, answer));
+        let task = async {
+            tokio::join!(serving, asking);
         };
         (reader, task)
     }
@@ -113,7 +124,10 @@ impl Reader {
     /// Waits until the local state meets `consistency`. Reads made afterwards are at least that fresh.
     pub async fn wait_for(&self, consistency: Consistency) -> Result<ReadPoint, ReadError> {
         match consistency {
-            Consistency::Stale => Ok(self.read_point()),
+            Consistency::Stale => match self.read_point() {
+                ReadPoint { age: None, .. } => Box::pin(self.catch_up_after_start()).await,
+                read_point => Ok(read_point),
+            },
             Consistency::AtLeast(index) => {
                 self.wait_until_applied(index).await?;
                 if self
@@ -140,6 +154,23 @@ impl Reader {
     /// Time since the state was last known to include all committed entries; `None` if no leader has been heard from.
     pub fn state_age(&self) -> Option<Duration> {
         self.read_point().age
+    }
+
+    /// Whether the other members have a leader that this node has not caught up with since it started.
+    pub(crate) fn is_behind_since_start(&self) -> bool {
+        let is_confirmed = self.peer_leader.borrow().required_index().is_some();
+        is_confirmed && self.state_age().is_none()
+    }
+
+    /// Waits for what the other members' leader has committed. Without such a leader, the stored state is served.
+    async fn catch_up_after_start(&self) -> Result<ReadPoint, ReadError> {
+        let mut peer_leader = self.peer_leader.clone();
+        let answer = peer_leader.wait_for(|answer| *answer != PeerLeader::NotAskedYet);
+        let required_index = answer.await.ok().and_then(|answer| answer.required_index());
+        if let Some(index) = required_index {
+            self.wait_until_applied(index).await?;
+        }
+        Ok(self.read_point())
     }
 
     /// The highest commit index known to this node, as a follower or as the leader.
@@ -269,11 +300,16 @@ async fn gather_ready_reads(requests: &mut mpsc::Receiver<IndexResponder>, waiti
 
 async fn fetch_read_index(raft: &Raft, peers: &Peers) -> Option<u64> {
     let leader = Leader::for_read(&raft.server_metrics().borrow_watched());
-    let mut clients = match leader {
-        Leader::Here => return local_read_index(raft).await,
-        Leader::There(id, member) => peers.clients_for(id, &member)?,
-        Leader::Unknown => return None,
-    };
+    match leader {
+        Leader::Here => local_read_index(raft).await,
+        Leader::There(id, member) => remote_read_index(peers, id, &member).await,
+        Leader::Unknown => None,
+    }
+}
+
+/// Returns a read index if the member `id` leads a quorum.
+async fn remote_read_index(peers: &Peers, id: NodeId, member: &Member) -> Option<u64> {
+    let mut clients = peers.clients_for(id, member)?;
     let response = timeout(INDEX_TIMEOUT, clients.control.read_index(Frame::default()));
     let frame = response.await.ok()?.ok()?.into_inner();
     let log_id = confman_store::codec::wire::decode_log_id(frame.body).ok()?;

@@ -92,6 +92,7 @@ impl Reporter {
             readers: Vec::new(),
             observation: Vec::new(),
             failed_deploys: Vec::new(),
+            is_following: false,
             rewrite_bytes: self.stats.state_rewrite_bytes(),
             // Retention puts its purge off for up to a day, during which an erasure must not look unfinished.
             is_purge_pending: self.stats.is_sweeping() || !matches!(self.stats.pending_purge(), Ok(None)),
@@ -264,7 +265,7 @@ impl Reporter {
     }
 }
 
-async fn request_report(mut client: PeerRpcClient, request: ReportRequest) -> Option<MemberReport> {
+pub(super) async fn request_report(mut client: PeerRpcClient, request: ReportRequest) -> Option<MemberReport> {
     let response = timeout(REPORT_TIMEOUT, client.report(Frame::from_message(&request))).await;
     response.ok()?.ok()?.into_inner().into_message().ok()
 }

@@ -185,6 +185,7 @@ impl Peer for PeerService {
         let is_member = sender_id(request.metadata()).is_some_and(|from| self.membership.contains(from));
         let request: ReportRequest = request.into_inner().into_message()?;
         let mut report = self.reporter.local_report();
+        report.is_following = self.freshness.is_recent(report.last_applied_index);
         if is_member && let Ok(root) = NamespacePath::parse(&request.readers_of) {
             report.readers = self.reporter.encode_readers(root).await.unwrap_or_default();
         }

@@ -62,6 +62,9 @@ pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
         has_heard_from_leader: app.reader.state_age().is_some(),
     };
     let mut reason = raft_not_ready_reason(&app.raft, startup);
+    if app.reader.is_behind_since_start() {
+        reason = Some("the other nodes have a leader that this node has not caught up with");
+    }
     if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed_index()) {
         reason = Some("the disk of this node is stalled, and the other nodes continue without it");
     }

@@ -103,6 +103,30 @@ async fn rotated_service_account_key_is_discovered_without_operator() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn tokens_of_previous_issuer_work_until_operator_drops_it() {
+    let (signer, dir) = (Signer::es256("one"), tempfile::tempdir().expect("a temporary folder"));
+    let issuer = Server::start(&[&signer]).await;
+    for (name, text) in [
+        ("issuer", "https://new.example".to_owned()),
+        ("previous-issuer", issuer.url()),
+        ("jwks", json!({"keys": [signer.jwk()]}).to_string()),
+    ] {
+        std::fs::write(dir.path().join(name), text).expect("the file can be written");
+    }
+    let settings = Settings::nodes(1).with_env("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", dir.path().display().to_string());
+    let cluster = Cluster::running(settings).await;
+    let mut claims = issuer.claims();
+    claims["sub"] = json!("system:serviceaccount:apps:web");
+    let token = signer.token(&claims);
+    whoami(&cluster, &token)
+        .retry_until(200, "serviceaccount:apps/web")
+        .await;
+
+    std::fs::remove_file(dir.path().join("previous-issuer")).expect("the file exists");
+    whoami(&cluster, &token).retry_until(401, "issuer").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn documented_service_account_token_outlasts_day_without_kubernetes_api() {
     const DAY: u64 = 24 * 60 * 60;
     let manual = include_str!("../../../../docs/security/authentication.md");

@@ -1,8 +1,10 @@
 //! Tests a node that is cut off. The test takes the operator's part.
 
+use std::path::Path;
+
 use confman_launcher::wait::eventually;
 
-use crate::harness::cluster::Settings;
+use crate::harness::cluster::{NODE_BINARY, Settings};
 use crate::harness::streams::WatchRequest;
 use crate::observability::metrics::wait_metric;
 use crate::replication::catch_up::{cluster, write};
@@ -42,4 +44,35 @@ async fn cut_off_node_leaves_service_only_for_operators_lease() {
 
     // Nobody renews the lease.
     cluster.wait_ready(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restarted_node_serves_nothing_stale_while_its_peers_have_a_leader() {
+    let mut cluster = cluster(Settings::nodes(3)).await;
+    let index = write(&cluster, 0, "colour", "blue").await;
+    cluster.wait_all_applied(index).await;
+    let restarted = cluster.follower().await;
+    let others: Vec<u8> = (0..3).filter(|node| *node != restarted).collect();
+    cluster.process(restarted).stop("TERM").await;
+    write(&cluster, others[0], "colour", "green").await;
+
+    // As with stale DNS, the node reaches its peers, but they look for it at its old address.
+    let elsewhere = format!("{}:0", cluster.ip(restarted));
+    cluster.set_binary_and_env(Path::new(NODE_BINARY), "CONFMAN_PEER_ADDRESS", &elsewhere);
+    cluster.start_node(restarted);
+    eventually("the node knows that it is behind", async || {
+        let response = cluster.health(restarted, "/ready").send().await?;
+        let is_behind = response.status == 503 && response.text.contains("the other nodes have a leader");
+        is_behind.then_some(()).ok_or(response.text)
+    })
+    .await;
+    let read = cluster.api(restarted).get("/config/apps/colour");
+    read.send().await.expect("it answers").assert_status(503);
+
+    for node in others {
+        cluster.kill(node);
+    }
+    cluster.wait_ready(restarted).await;
+    let stored = cluster.api(restarted).get("/config/apps/colour").await;
+    stored.assert_contains("blue");
 }
