@@ -5350,6 +5350,13 @@ spec:
                           maximum: 7.0
                           minimum: 1.0
                           type: integer
+                        minDomains:
+                          description: Number of domains to spread across, even if fewer have a Kubernetes node now. It needs `DoNotSchedule`.
+                          format: int32
+                          maximum: 7.0
+                          minimum: 1.0
+                          nullable: true
+                          type: integer
                         topologyKey:
                           description: Node label that defines the topology domains, such as `topology.kubernetes.io/zone`.
                           maxLength: 317
@@ -5366,6 +5373,9 @@ spec:
                       - topologyKey
                       - whenUnsatisfiable
                       type: object
+                      x-kubernetes-validations:
+                      - message: 'minDomains needs whenUnsatisfiable: DoNotSchedule'
+                        rule: '!has(self.minDomains) || self.whenUnsatisfiable == ''DoNotSchedule'''
                     maxItems: 8
                     type: array
                 type: object
@@ -5579,7 +5589,7 @@ spec:
                 properties:
                   size:
                     default: 10Gi
-                    description: 'Volume size. It can grow if the storage class allows volume expansion, and cannot shrink. Default: `10Gi`.'
+                    description: 'Volume size. It can grow if the storage class allows volume expansion, and cannot go below `status.storageSize`. Default: `10Gi`.'
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[kMGTPE])?$
@@ -5754,8 +5764,8 @@ spec:
                   Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
                   `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
                   or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
-                  let only people approve), `ReviewOff` (the owner publishes alone) and `OrphanedPaths` (paths still grant roles although
-                  their `ConfigNamespace` was deleted).
+                  let only people approve), `ReviewOff` (the owner publishes alone), `OrphanedPaths` (paths still grant roles although
+                  their `ConfigNamespace` was deleted) and `Spread` (no host or zone holds a quorum).
                 items:
                   properties:
                     lastTransitionTime:
@@ -6056,6 +6066,11 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              storageSize:
+                description: The size that every volume has reached. `spec.storage.size` can be lowered to it.
+                maxLength: 64
+                nullable: true
+                type: string
               summary:
                 description: What `kubectl get` shows. It is derived from the conditions, which programs should read instead.
                 nullable: true
@@ -6106,8 +6121,8 @@ spec:
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.defaults) == has(oldSelf.spec.defaults) && (!has(self.spec.defaults) || self.spec.defaults == oldSelf.spec.defaults)'
         - message: spec.restoreFrom is immutable after bootstrap
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.restoreFrom) == has(oldSelf.spec.restoreFrom) && (!has(self.spec.restoreFrom) || self.spec.restoreFrom == oldSelf.spec.restoreFrom)'
-        - message: 'spec.storage.size: volumes cannot shrink'
-          rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0'
+        - message: 'spec.storage.size: volumes cannot shrink below status.storageSize'
+          rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0 || (has(oldSelf.status.storageSize) && quantity(self.spec.storage.size).compareTo(quantity(oldSelf.status.storageSize)) >= 0)'
         - message: 'spec.storage.storageClassName is immutable after bootstrap: back the cluster up, and restore it into a new one'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterId) || has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName)'
     served: true

@@ -57,6 +57,12 @@ admission:
   pods: true
   # Optional: ConfigMap whose entry ca.crt is the CA of the API server's client certificate. The webhook then answers nobody else.
   callersCaConfigMap: ""
+  # For a pod network that the control plane cannot reach, such as a Calico or Cilium overlay on EKS. Each replica then needs a host
+  # of its own, on which both ports are free.
+  hostNetwork: false
+  port: 8443
+  # Probes and metrics.
+  observePort: 8081
   resources:
     requests:
       cpu: 50m

@@ -50,8 +50,8 @@ use crate::workflow::{HistoryRetention, Workflow};
         .message("spec.defaults is immutable after bootstrap; change the settings of / instead"),
     validation = immutable_after_bootstrap("restoreFrom")
         .message("spec.restoreFrom is immutable after bootstrap"),
-    validation = rule_after_bootstrap("quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0")
-        .message("spec.storage.size: volumes cannot shrink"),
+    validation = rule_after_bootstrap("quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0 || (has(oldSelf.status.storageSize) && quantity(self.spec.storage.size).compareTo(quantity(oldSelf.status.storageSize)) >= 0)")
+        .message("spec.storage.size: volumes cannot shrink below status.storageSize"),
     validation = immutable_after_bootstrap("storage.storageClassName")
         .message("spec.storage.storageClassName is immutable after bootstrap: back the cluster up, and restore it into a new one"),
     printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.summary.ready"}"#,
@@ -257,7 +257,7 @@ pub struct Defaults {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Storage {
-    /// Volume size. It can grow if the storage class allows volume expansion, and cannot shrink. Default: `10Gi`.
+    /// Volume size. It can grow if the storage class allows volume expansion, and cannot go below `status.storageSize`. Default: `10Gi`.
     #[serde(default = "default_storage_size")]
     #[schemars(regex(pattern = r"^[0-9]+(\.[0-9]+)?([KMGTPE]i|[kMGTPE])?$"))]
     #[garde(length(chars, min = 1, max = 32))]
@@ -333,8 +333,8 @@ pub struct ConfmanClusterStatus {
     /// Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
     /// `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
     /// or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
-    /// let only people approve), `ReviewOff` (the owner publishes alone) and `OrphanedPaths` (paths still grant roles although
-    /// their `ConfigNamespace` was deleted).
+    /// let only people approve), `ReviewOff` (the owner publishes alone), `OrphanedPaths` (paths still grant roles although
+    /// their `ConfigNamespace` was deleted) and `Spread` (no host or zone holds a quorum).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -365,6 +365,10 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub last_backup_time: Option<String>,
+    /// The size that every volume has reached. `spec.storage.size` can be lowered to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub storage_size: Option<String>,
     /// Number of ready pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready_replicas: Option<i32>,

@@ -68,6 +68,9 @@ pub struct Toleration {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
+#[schemars(extend("x-kubernetes-validations" = [
+    {"rule": "!has(self.minDomains) || self.whenUnsatisfiable == 'DoNotSchedule'", "message": "minDomains needs whenUnsatisfiable: DoNotSchedule"}
+]))]
 pub struct TopologySpreadConstraint {
     /// Node label that defines the topology domains, such as `topology.kubernetes.io/zone`.
     #[garde(length(chars, min = 1, max = 317))]
@@ -78,6 +81,10 @@ pub struct TopologySpreadConstraint {
     /// What the scheduler does with a pod that cannot satisfy the constraint.
     #[schemars(extend("enum" = ["DoNotSchedule", "ScheduleAnyway"]))]
     pub when_unsatisfiable: String,
+    /// Number of domains to spread across, even if fewer have a Kubernetes node now. It needs `DoNotSchedule`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(range(min = 1, max = 7))]
+    pub min_domains: Option<i32>,
 }
 
 /// Extra labels and annotations for the objects that the operator creates for a cluster.

@@ -17,7 +17,7 @@ pub(crate) enum Reason {
     NotAsInstalled, NothingLeft, NothingLost, NothingToAdopt, OtherCluster, Paused, Pending, PresetRequired,
     PruningFailed, Quorum, QuorumLost, Recovering, Restoring, RollingUpdate, Scaling, SecretsOfAnotherCluster, Serving,
     StampKeysMissing, Taken, TooFewAdmins, TooOld, VolumeLost, VolumesCannotGrow, VolumesGrow, VolumesRenewed, HasOwner,
-    ObjectDeleted,
+    ObjectDeleted, QuorumInOneZone, QuorumOnOneHost, Spread, StampKeysNotTrusted,
     // Reasons of a `ConfigNamespace`, including its projections and webhooks.
     AncestorNotDeclared, ContentLost, Declared, DelegationRemoved, DeliveryFails, FreezeScheduled, GovernancePending,
     NodeRefused, NotRenderable, Projected, Projecting, RestartDenied, SchemaChanged, SchemaMissing, SecretInvalid,

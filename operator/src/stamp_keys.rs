@@ -45,6 +45,8 @@ pub async fn current_key(client: &Client, namespace: &str) -> Result<StampKey, S
 pub(crate) struct StampKeyUpdates {
     pub(crate) to_register: Vec<Signed<StampKeyStatement>>,
     pub(crate) to_retire: Vec<Signed<KeyRetirementStatement>>,
+    /// Whether the cluster has keys in force, but neither shares one with admission nor can be given one.
+    pub(crate) distrusts_admission: bool,
 }
 
 pub(crate) async fn pending_updates(
@@ -62,7 +64,14 @@ pub(crate) async fn pending_updates(
         cluster_id == id && has_unexpired_key(known, key_id) && has_unexpired_key(known, &order.key_id)
     });
     let to_register = registrable_vouchers(vouchers, known);
-    Ok(StampKeyUpdates { to_register, to_retire })
+    let published: Vec<StampKey> = parse_list(map.as_ref(), PUBLIC_ENTRY)?;
+    let shares_key = published.iter().any(|key| has_unexpired_key(known, &key.key_id));
+    let is_comparable = !published.is_empty() && !known.iter().all(is_expired);
+    Ok(StampKeyUpdates {
+        distrusts_admission: is_comparable && !shares_key && to_register.is_empty(),
+        to_register,
+        to_retire,
+    })
 }
 
 /// Keeps the vouchers that, registered in order, each add a new key to a cluster whose keys are `known`.

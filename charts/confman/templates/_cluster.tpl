@@ -95,6 +95,41 @@ values name other admins, admission and the nodes decide.
 {{- end }}
 {{- end }}
 
+{{/* Fails if the preset takes every admin of a new cluster for a machine. Rules under `identity` may say otherwise. */}}
+{{- define "confman.checkPreset" -}}
+{{- $cluster := include "confman.cluster" . | fromJson }}
+{{- $identity := $cluster.spec.identity | default dict }}
+{{- $examples := dict "EKS" "an IAM ARN" "GKE" "an email address" "AKS" "a name with @" }}
+{{- $arePlain := regexMatch "^[A-Za-z0-9._ -]+$" (join " " $cluster.admins) }}
+{{- $hasOtherRules := or (omit $identity "preset") $cluster.spec.rootAdmins $cluster.owner }}
+{{- if and (hasKey $examples (toString $identity.preset)) $arePlain (not $hasOtherRules) }}
+{{- fail (printf "cluster.admins: with the preset %s, %s cannot approve. Give the names that `kubectl auth whoami` prints, each %s. To try Confman with --as, use --set cluster.spec.identity.preset=Generic" $identity.preset (join " and " $cluster.admins) (get $examples $identity.preset)) }}
+{{- end }}
+{{- end }}
+
+{{/* Fails if a new cluster's claims would get no volume. */}}
+{{- define "confman.checkStorageClass" -}}
+{{- $cluster := include "confman.cluster" . | fromJson }}
+{{- if not (dig "storage" "storageClassName" "" $cluster.spec) }}
+{{- $names := list }}
+{{- $hasVolumes := false }}
+{{- range (lookup "storage.k8s.io/v1" "StorageClass" "" "").items }}
+{{- $names = append $names .metadata.name }}
+{{- range $annotation, $value := .metadata.annotations }}
+{{- $hasVolumes = or $hasVolumes (and (hasSuffix "kubernetes.io/is-default-class" $annotation) (eq $value "true")) }}
+{{- end }}
+{{- end }}
+{{- if and $names (not $hasVolumes) }}
+{{- range (lookup "v1" "PersistentVolume" "" "").items }}
+{{- $hasVolumes = or $hasVolumes (not .spec.storageClassName) }}
+{{- end }}
+{{- if not $hasVolumes }}
+{{- fail (printf "Kubernetes has no default StorageClass. Choose one with --set cluster.spec.storage.storageClassName=NAME: %s" (join ", " $names)) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The Confman subject of a Kubernetes username. A name with a slash needs its realm. */}}
 {{- define "confman.subject" -}}
 {{- if hasPrefix "system:serviceaccount:" . -}}

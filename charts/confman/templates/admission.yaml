@@ -1,3 +1,11 @@
+{{- $port := .Values.admission.port | default 8443 | int }}
+{{- $observePort := .Values.admission.observePort | default 8081 | int }}
+{{- if .Values.admission.hostNetwork }}
+{{- $level := dig "metadata" "labels" "pod-security.kubernetes.io/enforce" "privileged" (lookup "v1" "Namespace" "" .Release.Namespace) }}
+{{- if ne $level "privileged" }}
+{{- fail (printf "admission.hostNetwork: the Pod Security Standard %s forbids it. Run: kubectl label namespace %s --overwrite pod-security.kubernetes.io/enforce=privileged" $level .Release.Namespace) }}
+{{- end }}
+{{- end -}}
 # The stamping service: two replicas, so that people can ask and review while one moves.
 apiVersion: v1
 kind: Service
@@ -39,6 +47,11 @@ spec:
   replicas: {{ .Values.admission.replicas }}
   # A pod counts once kube-proxy has surely heard of it: until then the API server would be refused a connection.
   minReadySeconds: 3
+  {{- if .Values.admission.hostNetwork }}
+  # A new pod may need the host, and so the ports, of an old one.
+  strategy:
+    rollingUpdate: {maxUnavailable: 1}
+  {{- end }}
   selector:
     matchLabels: &selector
       app.kubernetes.io/name: confman-admission
@@ -52,6 +65,10 @@ spec:
     spec:
       serviceAccountName: confman-admission
       terminationGracePeriodSeconds: 30
+      {{- if .Values.admission.hostNetwork }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
       {{- with include "confman.scheduling" . | trim }}
       {{- nindent 6 . }}
       {{- end }}
@@ -83,6 +100,14 @@ spec:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
               value: {{ include "confman.nodeImage" . | quote }}
+            {{- if ne $port 8443 }}
+            - name: CONFMAN_WEBHOOK_ADDRESS
+              value: 0.0.0.0:{{ $port }}
+            {{- end }}
+            {{- if ne $observePort 8081 }}
+            - name: CONFMAN_OBSERVE_ADDRESS
+              value: 0.0.0.0:{{ $observePort }}
+            {{- end }}
             {{- with .Values.logLevel }}
             - name: CONFMAN_LOG
               value: {{ quote . }}
@@ -93,9 +118,9 @@ spec:
             {{- end }}
           ports:
             - name: webhook
-              containerPort: 8443
+              containerPort: {{ $port }}
             - name: observe
-              containerPort: 8081
+              containerPort: {{ $observePort }}
           livenessProbe:
             httpGet:
               path: /healthz

@@ -1,5 +1,5 @@
-# `helm test`: asks the API server for what must be refused, as a dry run, looks whether an operator leads, and, with networkPolicy,
-# that this pod cannot reach admission.
+# `helm test`: asks the API server for what must be refused, as a dry run, looks whether an operator leads and every cluster
+# accepts changes, and, with networkPolicy, that this pod cannot reach admission.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -49,6 +49,40 @@ metadata:
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
+  name: confman-check
+subjects:
+  - kind: ServiceAccount
+    name: confman-check
+    namespace: {{ .Release.Namespace }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: confman-check
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+rules:
+  - apiGroups: [confman.io]
+    resources: [confmanclusters]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: confman-check
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
   name: confman-check
 subjects:
   - kind: ServiceAccount

@@ -12,6 +12,12 @@
 {{- else if and (lt (include "confman.people" $cluster.admins | fromJsonArray | len) 2) (not (include "confman.isReviewOff" .)) }}
 {{- fail "cluster.admins must name at least two people, as in --set 'cluster.admins={ada,bob}': a single admin can never add another. system:* and kubernetes-admin cannot approve, and do not count. To run a new cluster alone, without review, use --set-literal cluster.owner=NAME" }}
 {{- end }}
+{{- /* Without a connection, as under Argo CD, an existing cluster would look like a new one. */}}
+{{- $hasData := or $cluster.spec.restoreFrom $cluster.spec.adoptClusterId (dig "status" "clusterId" "" (include "confman.storedCluster" . | fromJson)) }}
+{{- if and (not $hasData) (lookup "v1" "Namespace" "" "kube-system") }}
+{{- include "confman.checkPreset" . }}
+{{- include "confman.checkStorageClass" . }}
+{{- end }}
 {{- if eq $cluster.namespace .Release.Namespace }}
 {{- fail (printf "cluster.namespace: %s is the release's own namespace; the operator must not read the stamp keys that are there" $cluster.namespace) }}
 {{- end }}

@@ -12,6 +12,7 @@ mod governance;
 mod keys;
 mod login;
 mod operator;
+mod pod_ips;
 mod preserve;
 mod projection;
 mod public;
@@ -38,6 +39,7 @@ pub use activity::ActivityFilter;
 pub use audit::{AuditExport, AuditOrder, AuditQuery, AuditTail};
 pub use login::{Login, LoginKey, LoginProvider, Session};
 pub use operator::{OperatorClient, OperatorClientOptions};
+pub use pod_ips::PodIps;
 pub use public::{Client, ClientOptions, Credential, GovernedResult};
 pub use read::{FormattedValue, KeyFilter, LongPollChange, LongPollResult, RequestFilter};
 /// The body of a [relayed](Client::relay) response.

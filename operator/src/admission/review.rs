@@ -114,6 +114,10 @@ impl Denial {
         Self::new(INTERNAL_ERROR_CODE, "InternalError", message.into())
     }
 
+    pub(super) fn into_invalid(self) -> Self {
+        Self::invalid(self.message)
+    }
+
     pub(super) fn is_internal(&self) -> bool {
         self.code == INTERNAL_ERROR_CODE
     }

@@ -354,7 +354,7 @@ fn respond_failing_open(request: &AdmissionRequest<'_>, result: Result<Mutation,
 
 async fn dispatch(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let resource = (request.resource.resource.as_str(), request.sub_resource.as_str());
-    match (resource, &request.operation) {
+    let result = match (resource, &request.operation) {
         (("publishrequests", ""), Operation::Create) => publish_request::on_create(admission, request).await,
         (("publishrequests", "status"), Operation::Update) => publish_request::on_review(admission, request).await,
         (("configsets", ""), Operation::Create | Operation::Update) => config_set::on_write(admission, request).await,
@@ -370,6 +370,12 @@ async fn dispatch(admission: &Admission, request: &AdmissionRequest<'_>) -> Admi
         _ => Err(Denial::internal(
             "this webhook is registered for a resource that it does not know",
         )),
+    };
+    // kubectl answers any 409 of a server-side apply with advice on field conflicts. The plugin names no field manager.
+    let is_applied_review = request.sub_resource == "status" && request.field_manager().is_some();
+    match result {
+        Err(denial) if is_applied_review && denial.is_conflict() => Err(denial.into_invalid()),
+        result => result,
     }
 }
 

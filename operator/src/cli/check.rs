@@ -1,15 +1,15 @@
 //! `confman-operator check`, which `helm test` runs: verifies that the webhook, the admission policies and the operator
-//! work. It uses only reads and dry runs, so it leaves nothing behind.
+//! work, and that every cluster accepts changes. It uses only reads and dry runs, so it leaves nothing behind.
 
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
-use confman_crds::PublishRequest;
+use confman_crds::{ConfmanCluster, PublishRequest};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
-use kube::api::PostParams;
-use kube::{Api, Client};
+use kube::api::{ListParams, PostParams};
+use kube::{Api, Client, ResourceExt as _};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -18,12 +18,16 @@ use tokio::net::TcpStream;
 use super::args::CheckArgs;
 pub use crate::compat::in_cli_check::*;
 use crate::error::with_causes;
+use crate::reason::Reason;
+use crate::runtime::conditions::{self, STAMP_KEY_EXPIRES};
 use crate::runtime::lease;
 use crate::stamp_keys;
 
 /// How long each check is retried. Allows for a leader failover (up to 15 s), and for a Service that becomes reachable
 /// slightly after its pods.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+/// Helm 3 does not wait for a `ConfmanCluster`, so its nodes may still be starting.
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(90);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -62,6 +66,8 @@ async fn retry_until_ok(timeout: Duration, attempt: impl AsyncFn() -> Result<(),
 pub async fn run_with_args(args: &CheckArgs) -> anyhow::Result<()> {
     let client = Client::try_from(crate::runtime::kube_config::load().await?)?;
     let mut results = Vec::from(Box::pin(check_installation(&client, &args.namespace, CHECK_TIMEOUT)).await);
+    let clusters = retry_until_ok(CLUSTER_TIMEOUT, async || check_clusters(&client).await).await;
+    results.push(("every cluster accepts changes", clusters));
     if let Some(address) = &args.expect_blocked {
         // Retry, because a new pod's traffic may pass until the network plugin has applied the policy.
         let result = retry_until_ok(CHECK_TIMEOUT, async || check_port_blocked(address).await).await;
@@ -74,6 +80,39 @@ pub async fn run_with_args(args: &CheckArgs) -> anyhow::Result<()> {
     std::io::Write::write_all(&mut std::io::stdout(), lines.collect::<Vec<_>>().concat().as_bytes())?;
     anyhow::ensure!(results.iter().all(|(_, result)| result.is_ok()), "not everything works");
     Ok(())
+}
+
+async fn check_clusters(client: &Client) -> Result<(), String> {
+    let listed = Api::<ConfmanCluster>::all(client.clone())
+        .list(&ListParams::default())
+        .await;
+    for cluster in listed.map_err(|error| with_causes(&error))? {
+        if let Some(why) = why_changes_are_refused(&cluster) {
+            let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
+            return Err(format!("{namespace}/{name}: {why}"));
+        }
+    }
+    Ok(())
+}
+
+/// Returns `None` also for a cluster that is paused or being deleted, since someone chose that.
+fn why_changes_are_refused(cluster: &ConfmanCluster) -> Option<String> {
+    if cluster.spec.paused || cluster.metadata.deletion_timestamp.is_some() {
+        return None;
+    }
+    let all = cluster.status.as_ref().map_or(&[][..], |status| &status.conditions);
+    let find = |type_, status| conditions::find(all, type_, status);
+    let with_reason = |type_, reason: Reason| find(type_, "True").filter(|found| found.reason == reason);
+    let obstacle = if conditions::is_true(all, "Available") {
+        find("AdmissionEnforced", "False")
+            .or_else(|| with_reason("Stalled", Reason::StampKeysNotTrusted))
+            .or_else(|| with_reason(STAMP_KEY_EXPIRES, Reason::Expired))?
+    } else if let Some(not_ready) = find("Ready", "False") {
+        not_ready
+    } else {
+        return Some("the operator has not reconciled it".to_owned());
+    };
+    Some(format!("{}: {}", obstacle.reason, obstacle.message))
 }
 
 /// Succeeds if no TCP connection to `address` can be opened. `check_webhook` separately proves that admission is

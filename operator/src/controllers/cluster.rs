@@ -13,6 +13,7 @@ mod backup;
 mod client_tls;
 pub(crate) mod cut_off;
 mod execute;
+mod former_admins;
 pub mod governance;
 mod identity;
 mod image;
@@ -20,7 +21,9 @@ mod members;
 mod model;
 mod observe;
 mod permanent_errors;
+mod placement;
 mod plan;
+mod previous_issuer;
 mod resources;
 mod restore;
 mod status;
@@ -28,14 +31,14 @@ mod status;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_crds::ConfmanCluster;
+use confman_crds::{ConfmanCluster, ConfmanClusterStatus};
 use futures::StreamExt as _;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use self::model::ClusterPhase;
+use self::model::{ClusterPhase, ExecutionResult};
 use self::plan::recovery;
 pub use crate::compat::in_controllers_cluster::*;
 use crate::error::{Error, with_causes};
@@ -91,18 +94,41 @@ async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Resul
         return Err(error);
     };
     let status = status::stalled_status(&cluster, &cause, &conditions::now());
-    if cluster.status.as_ref() != Some(&status) {
-        let (cluster, error) = (cluster.name_any(), with_causes(&error));
+    report_stall(&cluster, &status, &error, &context).await
+}
+
+async fn report_stall(
+    cluster: &ConfmanCluster,
+    status: &ConfmanClusterStatus,
+    error: &Error,
+    context: &Context,
+) -> Result<Action, Error> {
+    if cluster.status.as_ref() != Some(status) {
+        let (cluster, error) = (cluster.name_any(), with_causes(error));
         tracing::warn!(cluster, error, "a cluster is stalled");
     }
-    status::write(&cluster, &status, &context).await?;
+    status::write(cluster, status, context).await?;
     Ok(Action::requeue(STALLED_REQUEUE_INTERVAL))
 }
 
 async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Result<Action, Error> {
     let observed = Box::pin(observe::observe(cluster, context)).await?;
     let plan = plan::plan(&observed);
-    let result = execute::execute(&plan, &observed, context).await?;
+    let result = match execute::execute(&plan, &observed, context).await {
+        Ok(result) => result,
+        Err(error) => {
+            let Some(cause) = permanent_errors::stall_cause(&error, cluster, &context.namespace) else {
+                return Err(error);
+            };
+            // The nodes were observed, so a worse problem than this one can still be reported.
+            let result = ExecutionResult {
+                stalled: Some(cause),
+                ..ExecutionResult::default()
+            };
+            let status = status::compute_status(&observed, &plan, &result, None, &conditions::now());
+            return report_stall(cluster, &status, &error, context).await;
+        }
+    };
     backup::start_if_requested(&observed, context).await;
     let governance = governance::reconcile_governance(&observed, context).await;
     let status = status::compute_status(&observed, &plan, &result, governance.as_ref(), &conditions::now());
@@ -112,6 +138,7 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
     }
     let mut events = result.events;
     events.extend(recovery::rejection_event(cluster, &status));
+    events.extend(placement::warning_event(cluster.status.as_ref(), &status));
     events.extend(restore::review_event(cluster, &status));
     events.extend(governance.iter().flat_map(|governance| governance.new_events(cluster)));
     for event in events {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_api::client::{OperatorClient, OperatorClientOptions};
+use confman_api::client::{OperatorClient, OperatorClientOptions, PodIps};
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client, ResourceExt as _};
@@ -76,6 +76,8 @@ pub struct NodeClients {
     overrides: Arc<[AddressOverride]>,
     /// The client for each cluster, by UID, with the node count that it was built for.
     pub(crate) by_uid: UidMap<(usize, OperatorClient)>,
+    /// Updated whenever a cluster's pods are observed.
+    pub(crate) pod_ips: PodIps,
 }
 
 impl NodeClients {
@@ -84,6 +86,7 @@ impl NodeClients {
             client,
             overrides: overrides.into(),
             by_uid: UidMap::default(),
+            pod_ips: PodIps::default(),
         }
     }
 
@@ -139,7 +142,7 @@ impl NodeClients {
             key_pem: entry(KEY_ENTRY)?,
             timeout: REQUEST_TIMEOUT,
         };
-        Ok(OperatorClient::new(&options)?)
+        Ok(OperatorClient::with_pod_ips(&options, self.pod_ips.clone())?)
     }
 }
 

@@ -1,5 +1,6 @@
 //! The operator's client for the internal API, `/internal/v1/*`, over mutual TLS.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman_core::ids::{NamespacePath, RequestId};
@@ -9,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
+use super::pod_ips::{PodIps, Resolver};
 use super::public::not_found_as_none;
 use super::transport::{ClientRequest, RequestKind, Transport, read_json, tls_config};
 use super::{BuildError, ClientError};
@@ -47,10 +49,17 @@ pub struct OperatorClient {
 impl OperatorClient {
     /// Creates a client with its own connection pool, without connecting yet.
     pub fn new(options: &OperatorClientOptions) -> Result<Self, BuildError> {
+        Self::with_pod_ips(options, PodIps::default())
+    }
+
+    /// Like [`Self::new`], but prefers the addresses in `pod_ips` to DNS.
+    pub fn with_pod_ips(options: &OperatorClientOptions, pod_ips: PodIps) -> Result<Self, BuildError> {
+        let builder = reqwest::Client::builder().no_proxy();
+        let builder = builder.dns_resolver(Arc::new(Resolver(pod_ips)));
         let identity = (options.certificate_pem.as_slice(), options.key_pem.as_slice());
         let tls = tls_config(Some(&options.ca_pem), Some(identity))?;
         Ok(Self {
-            transport: Transport::new(&options.endpoints, tls, options.timeout, None)?,
+            transport: Transport::from_builder(builder, &options.endpoints, tls, options.timeout)?,
         })
     }
 

@@ -130,15 +130,25 @@ impl Transport {
         timeout: Duration,
         proxy: Option<Proxy>,
     ) -> Result<Self, BuildError> {
+        let builder = match proxy {
+            Some(proxy) => reqwest::Client::builder().proxy(proxy),
+            None => reqwest::Client::builder().no_proxy(),
+        };
+        Self::from_builder(builder, endpoints, tls, timeout)
+    }
+
+    /// `builder` decides how hosts are reached.
+    pub(super) fn from_builder(
+        builder: reqwest::ClientBuilder,
+        endpoints: &[String],
+        tls: ClientConfig,
+        timeout: Duration,
+    ) -> Result<Self, BuildError> {
         let parsed = endpoints.iter().map(|endpoint| parse_endpoint(endpoint));
         let parsed: Vec<Url> = parsed.collect::<Result<_, _>>()?;
         if parsed.is_empty() {
             return Err(BuildError::BadEndpoint(String::new()));
         }
-        let builder = match proxy {
-            Some(proxy) => reqwest::Client::builder().proxy(proxy),
-            None => reqwest::Client::builder().no_proxy(),
-        };
         #[cfg(target_os = "linux")]
         let builder = builder.tcp_user_timeout(TCP_USER_TIMEOUT);
         let http = builder

@@ -17,9 +17,9 @@ use confman_translate::pending::{accepted_approvals, to_status};
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::identity;
 use super::members::has_quorum;
 use super::model::Observed;
+use super::{former_admins, identity};
 use crate::controllers::governance::{
     approve_hint, describe_new_admins, relay_reviews, restamp_hint, with_restamp_hint,
 };
@@ -102,6 +102,10 @@ async fn reconcile_with_client(
     match relay_spec_and_reviews(cluster, client, context, &mut result).await {
         Err(Error::Unsigned { reason, message }) => result.signing_failure = Some(Cause::from_code(reason, message)),
         relayed => relayed?,
+    }
+    if let Err(error) = former_admins::unbind(cluster, &result.live.governance.root_admins, context).await {
+        let (cluster, error) = (cluster.name_any(), with_causes(&error));
+        tracing::warn!(cluster, error, "former admins keep their RoleBinding; retrying");
     }
     Ok(result)
 }

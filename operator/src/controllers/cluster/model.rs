@@ -10,6 +10,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 
+use super::previous_issuer::PreviousIssuer;
 use crate::node_client::clients::NodeAddress;
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::EventSpec;
@@ -58,6 +59,8 @@ pub(crate) struct Observed {
     pub bootstrap_stamp_key: Option<Result<StampKey, String>>,
     /// When the cluster's newest stamp key expires; `None` if the nodes could not be queried.
     pub stamp_keys_expiry: Option<Timestamp>,
+    /// Whether the nodes accept none of admission's stamp keys; `None` if that could not be checked.
+    pub distrusts_admission: Option<bool>,
     /// Admission's new stamp keys that the cluster has not registered yet, each signed by another stamp key.
     pub new_stamp_keys: Vec<Signed<StampKeyStatement>>,
     /// Signed orders to retire keys that the cluster still accepts.
@@ -66,6 +69,7 @@ pub(crate) struct Observed {
     pub admission_enforcement: Option<Result<(), String>>,
     /// Whether Kubernetes is Amazon EKS, as detected from the issuer of `ServiceAccount` tokens.
     pub is_eks: bool,
+    pub previous_issuer: Option<PreviousIssuer>,
     /// Secrets that the spec references but that do not exist.
     pub missing_secrets: Vec<MissingSecret>,
     pub serving_certificate: ServingCertificate,
@@ -78,6 +82,8 @@ pub(crate) struct Observed {
     pub stateful_set: Option<StatefulSet>,
     /// The pods, by ordinal; `None` if a pod does not exist.
     pub pods: Vec<Option<ObservedPod>>,
+    /// The zones of those pods whose host has one; `None` if the hosts could not be read.
+    pub zones: Option<Vec<String>>,
     /// The `PersistentVolumeClaim`s, by pod ordinal; `None` if a claim does not exist.
     pub claims: Vec<Option<ObservedClaim>>,
     /// Whether any claim exists. An earlier cluster of this name may have had more pods than `claims` covers.
@@ -209,6 +215,8 @@ pub(crate) struct ObservedPod {
     pub uid: String,
     /// Digest of the spec that the pod was created from.
     pub settings_digest: Option<String>,
+    /// The last `kubectl rollout restart` before the pod was created.
+    pub restarted_at: Option<String>,
     /// The cluster ID in the pod's environment.
     pub cluster_id: Option<String>,
     pub kubernetes_node: Option<String>,
@@ -359,7 +367,7 @@ pub(crate) enum Operation {
         /// the removal.
         removed_node_id: Option<String>,
     },
-    /// Raise the storage request of `claim` to `size`.
+    /// Set the storage request of `claim` to `size`, which exceeds its capacity.
     GrowVolume { claim: String, size: String },
     /// Delete the `StatefulSet` but orphan its pods, so that it can be recreated with another claim template, which is
     /// immutable.

@@ -23,9 +23,10 @@ use super::members::{self, has_quorum};
 use super::model::{
     CLUSTER_ID_ANNOTATION, Observed, PublishedTls, ResourceInputs, SecretState, TOKEN_ENTRY, spec_replicas,
 };
+use super::previous_issuer::PreviousIssuer;
 use super::resources::metadata::STATEFUL_SET_KIND;
 use super::resources::{self, desired_resources, prune_protection, statefulset, tls};
-use super::{client_tls, image};
+use super::{client_tls, image, placement};
 use crate::error::{Error, with_causes};
 use crate::names::{self, ClusterNames};
 use crate::node_client::clients::{CA_ENTRY, NodeAddress, node_count};
@@ -85,10 +86,12 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         resources_to_apply: None,
         bootstrap_stamp_key: None,
         stamp_keys_expiry: None,
+        distrusts_admission: None,
         new_stamp_keys: Vec::new(),
         stamp_keys_to_retire: Vec::new(),
         admission_enforcement: context.guards.enforcement_in(&names.namespace),
         is_eks: false,
+        previous_issuer: None,
         missing_secrets: secrets::find_missing(cluster, &secrets).await?,
         serving_certificate,
         published_tls: certificate::published(cluster, context).await?,
@@ -96,6 +99,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         deferred_tls,
         stateful_set,
         pods: pods::observe(&names, addresses.len(), context).await?,
+        zones: None,
         claims,
         has_claims,
         unreachable_for: Vec::new(),
@@ -108,8 +112,12 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     observed.desired_tls = client_tls::desired(&observed, jiff::Timestamp::now());
     observed.unreachable_for = context.unreachable_nodes().record(&uid, &observed.node_statuses);
     observed.node_losses = node_loss::observe(&observed, context).await?;
+    observed.zones = placement::observe_zones(&observed, context).await;
     let issuer = context.token_issuers.get(&context.client).await;
     observed.is_eks = issuer.as_ref().is_some_and(TokenIssuer::is_eks);
+    if let Some(issuer) = &issuer {
+        observed.previous_issuer = PreviousIssuer::observe(&names, issuer, context).await?;
+    }
     let assigns_ids = context.platform_assigns_pod_ids().await?;
     observed.resources_to_apply = resources_to_apply(&observed, issuer.as_ref(), assigns_ids, context)?;
     let conflicts = conflicting_resources(&observed, context).await?;
@@ -145,11 +153,17 @@ fn resources_to_apply(
     if is_terminating {
         return Ok(None);
     }
+    let with_previous_issuer = |mut desired: Vec<DynamicObject>| {
+        if let Some(previous) = &observed.previous_issuer {
+            previous.add_to(&ClusterNames::for_cluster(cluster), &mut desired);
+        }
+        desired
+    };
     if cluster.spec.paused {
         let Some(issuer) = token_issuer.filter(|_| set.is_some()) else {
             return Ok(None);
         };
-        let desired = vec![resources::token_issuer_resource(cluster, issuer)?];
+        let desired = with_previous_issuer(vec![resources::token_issuer_resource(cluster, issuer)?]);
         return Ok(context.applied.is_due(&observed.uid(), &desired).then_some(desired));
     }
     let storage = set.and_then(statefulset::template_storage);
@@ -165,7 +179,7 @@ fn resources_to_apply(
         server_ca: observed.desired_tls.ca.as_ref(),
         offers_https: observed.desired_tls.has_port,
     };
-    let desired = tls::adjust_for_certificate(observed, desired_resources(cluster, &inputs)?);
+    let desired = tls::adjust_for_certificate(observed, with_previous_issuer(desired_resources(cluster, &inputs)?));
     // Recreate a missing `StatefulSet` at once: without it the cluster loses its pods and stops serving reads.
     let is_stateful_set = |object: &DynamicObject| resources::is_kind(object, STATEFUL_SET_KIND);
     let is_missing = set.is_none() && desired.iter().any(is_stateful_set);
@@ -228,6 +242,7 @@ async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
     observed.stamp_keys_expiry = keys.iter().map(|key| key.not_after).max();
     match stamp_keys::pending_updates(&context.client, &context.namespace, &id, &keys).await {
         Ok(updates) => {
+            observed.distrusts_admission = Some(updates.distrusts_admission);
             observed.new_stamp_keys = updates.to_register;
             if !updates.to_retire.is_empty() && can_retire_keys(&client).await {
                 observed.stamp_keys_to_retire = updates.to_retire;

@@ -10,7 +10,7 @@ mod pods;
 pub(crate) mod recovery;
 mod scaling;
 mod secrets;
-mod volumes;
+pub(crate) mod volumes;
 
 use confman_api::ids::ClusterId;
 use confman_api::internal::InitialiseRequest;

@@ -24,6 +24,7 @@ use self::policies::{disruption_budget, network_policy};
 use self::services::{client_service, peers_service};
 use self::statefulset::stateful_set;
 use super::model::ResourceInputs;
+use super::previous_issuer::ISSUER_ENTRY;
 use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::service_accounts::TokenIssuer;
@@ -85,7 +86,13 @@ pub(crate) fn token_issuer_resource(cluster: &ConfmanCluster, issuer: &TokenIssu
 fn token_issuer_config_map(names: &ClusterNames, TokenIssuer { issuer, jwks }: &TokenIssuer) -> ConfigMap {
     ConfigMap {
         metadata: metadata_with_name(&names.token_issuer_config_map()),
-        data: Some([("issuer".to_owned(), issuer.clone()), ("jwks".to_owned(), jwks.clone())].into()),
+        data: Some(
+            [
+                (ISSUER_ENTRY.to_owned(), issuer.clone()),
+                ("jwks".to_owned(), jwks.clone()),
+            ]
+            .into(),
+        ),
         ..ConfigMap::default()
     }
 }

@@ -1,6 +1,7 @@
 //! The status step: computes and writes a `ConfmanCluster`'s conditions, leader and members.
 
 mod obstacles;
+mod priority;
 
 use confman_api::ids::Timestamp;
 use confman_api::internal::{MemberRole, NodeStatus};
@@ -8,13 +9,14 @@ use confman_crds::{ConfmanCluster, ConfmanClusterStatus, Member, REVIEW_OFF};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::Resource as _;
 
+use self::priority::Problem;
 use super::governance::{GOVERNANCE_DIFFERS, GOVERNANCE_PENDING, GovernanceResult, ORPHANED_PATHS};
 use super::identity::IDENTITY_RULES;
 use super::members::{has_quorum, most_current_status};
 use super::model::{ClusterPhase, ExecutionResult, Observed, Plan};
-use super::plan::recovery;
+use super::plan::{recovery, volumes};
 use super::resources::tls;
-use super::{backup, client_tls, image};
+use super::{backup, client_tls, image, placement};
 use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
@@ -60,6 +62,7 @@ pub(super) fn compute_status(
     desired.extend(backup::succeeded_condition(cluster, statuses, timestamp));
     desired.extend(backup::pruning_condition(statuses));
     desired.extend(recovery::rejection_condition(observed));
+    desired.extend(placement::spread_condition(observed));
     desired.extend(stamp_key_condition(observed.stamp_keys_expiry, &old, now));
     desired.extend(governance.iter().flat_map(|governance| governance.conditions(cluster)));
     let generation = observed.cluster.meta().generation;
@@ -94,6 +97,7 @@ pub(super) fn compute_status(
         members: member_statuses(observed, &old.members),
         ready_replicas: set.and_then(|set| Some(set.status.as_ref()?.ready_replicas.unwrap_or(0))),
         last_backup_time: backup::newest_backup(cluster, statuses, timestamp).map(|time| time.to_string()),
+        storage_size: volumes::size_in_effect(observed).or(old.storage_size),
         endpoint: tls::client_url(cluster),
         ..old
     };
@@ -121,30 +125,13 @@ fn desired_conditions(
     result: &ExecutionResult,
     governance_rejection: Option<&Cause>,
 ) -> Vec<ConditionSpec> {
-    let mut desired = match (&plan.phase, &result.node_error) {
-        (ClusterPhase::Deleting, _) => Reason::Deleting.with("the cluster is being deleted").reconciling(),
-        (ClusterPhase::Stalled(cause), _) => cause.stalled(),
-        (ClusterPhase::Forming(cause), Some(error)) => progress_conditions(observed, &cause.reason, error),
-        (ClusterPhase::Changing(Cause { reason, message }), Some(error)) => {
-            progress_conditions(observed, reason, &format!("{message}: {error}"))
-        }
-        (ClusterPhase::Forming(cause) | ClusterPhase::Changing(cause), None) => {
-            progress_conditions(observed, &cause.reason, &cause.message)
-        }
-        (ClusterPhase::Paused, _) if !observed.is_bootstrapped() => Reason::Paused
-            .with("spec.paused is true: the cluster is not created yet")
-            .reconciling(),
-        (ClusterPhase::Steady | ClusterPhase::Paused, _) => match governance_rejection {
-            Some(cause) => cause.stalled(),
-            None => readiness_conditions(observed),
-        },
+    let mut desired = if plan.phase == ClusterPhase::Deleting {
+        Reason::Deleting.with("the cluster is being deleted").reconciling()
+    } else {
+        let serving = Reason::Serving.with(format!("all {} nodes serve", observed.nodes.len()));
+        let problems = find_problems(observed, plan, result, governance_rejection);
+        priority::to_conditions(&problems, lacks_quorum(observed)).unwrap_or_else(|| serving.ready())
     };
-    // A step that stalled sets `Stalled`, unless the whole cluster is stalled already, as by quorum loss.
-    if let Some(cause) = &result.stalled
-        && !matches!(plan.phase, ClusterPhase::Stalled(..))
-    {
-        desired = cause.stalled();
-    }
     desired.push(available_condition(observed));
     desired.extend(admission_condition(observed));
     if plan.phase == ClusterPhase::Paused {
@@ -155,30 +142,76 @@ fn desired_conditions(
     desired
 }
 
-/// Returns `Reconciling` with any pod startup problems appended, or `Stalled` if one of them is permanent.
-fn progress_conditions(observed: &Observed, reason: &Reason, message: &str) -> Vec<ConditionSpec> {
+fn lacks_quorum(observed: &Observed) -> bool {
+    observed.is_bootstrapped() && !has_quorum(&observed.node_statuses)
+}
+
+/// Lists everything that keeps the cluster from being ready. [`priority`] decides which is the worst.
+fn find_problems(
+    observed: &Observed,
+    plan: &Plan,
+    result: &ExecutionResult,
+    governance_rejection: Option<&Cause>,
+) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    let not_serving = observed.pods_where(|status| status.is_none_or(|status| status.leader.is_none()));
+    let waiting = format!("waiting for {}", not_serving.join(", "));
+    match (&plan.phase, &result.node_error) {
+        (ClusterPhase::Deleting, _) => {}
+        (ClusterPhase::Stalled(cause), _) => problems.push(Problem::stalled(cause.clone())),
+        (ClusterPhase::Forming(cause), Some(error)) => problems.push(progress(observed, &cause.reason, error)),
+        (ClusterPhase::Changing(Cause { reason, message }), Some(error)) => {
+            problems.push(progress(observed, reason, &format!("{message}: {error}")));
+        }
+        (ClusterPhase::Forming(cause) | ClusterPhase::Changing(cause), None) => {
+            problems.push(progress(observed, &cause.reason, &cause.message));
+        }
+        (ClusterPhase::Paused, _) if !observed.is_bootstrapped() => {
+            let cause = Reason::Paused.with("spec.paused is true: the cluster is not created yet");
+            problems.push(Problem::in_progress(cause));
+        }
+        (ClusterPhase::Steady | ClusterPhase::Paused, _) => {
+            problems.extend(governance_rejection.cloned().map(Problem::stalled));
+            if !not_serving.is_empty() && !lacks_quorum(observed) {
+                problems.push(progress(observed, &Reason::NodesMissing, &waiting));
+            }
+        }
+    }
+    problems.extend(result.stalled.clone().map(Problem::stalled));
+    problems.extend(distrust_problem(observed));
+    if lacks_quorum(observed) {
+        let detail = if not_serving.is_empty() {
+            "the nodes follow different leaders"
+        } else {
+            &waiting
+        };
+        let message = format!("nothing can be published; {detail}");
+        problems.push(progress(observed, &Reason::NoQuorum, &message));
+    }
+    problems
+}
+
+/// Appends any pod startup problems to `message`. A permanent one stalls the cluster.
+fn progress(observed: &Observed, reason: &Reason, message: &str) -> Problem {
     match obstacles::summarise_startup_problems(observed) {
-        None => reason.with(message).reconciling(),
-        Some((problems, false)) => reason.with(format!("{message}; {problems}")).reconciling(),
-        Some((problems, true)) => Reason::NodesCannotStart
-            .with(format!("{message}; {problems}"))
-            .stalled(),
+        None => Problem::in_progress(reason.with(message)),
+        Some((problems, false)) => Problem::in_progress(reason.with(format!("{message}; {problems}"))),
+        Some((problems, true)) => Problem::stalled(Reason::NodesCannotStart.with(format!("{message}; {problems}"))),
     }
 }
 
-fn readiness_conditions(observed: &Observed) -> Vec<ConditionSpec> {
-    let not_serving = observed.pods_where(|status| status.is_none_or(|status| status.leader.is_none()));
-    if not_serving.is_empty() {
-        Reason::Serving
-            .with(format!("all {} nodes serve", observed.nodes.len()))
-            .ready()
-    } else if has_quorum(&observed.node_statuses) {
-        let message = format!("waiting for {}", not_serving.join(", "));
-        progress_conditions(observed, &Reason::NodesMissing, &message)
-    } else {
-        let message = format!("nothing can be published; waiting for {}", not_serving.join(", "));
-        progress_conditions(observed, &Reason::NoQuorum, &message)
-    }
+/// Reports nodes that accept none of admission's stamp keys. While that cannot be checked, the last result stands.
+fn distrust_problem(observed: &Observed) -> Option<Problem> {
+    let was_reported = || {
+        let old = observed.cluster.status.as_ref();
+        let stalled = old.and_then(|old| conditions::find(&old.conditions, "Stalled", "True"));
+        stalled.is_some_and(|condition| condition.reason == Reason::StampKeysNotTrusted)
+    };
+    let message = "the nodes trust none of admission's stamp keys, so no change, review or revocation made through \
+                   Kubernetes counts. Applications can still read. Restore the Secret confman-stamp-keys from its backup, \
+                   or register the new key: docs/operations/failover.md#lost-stamp-keys";
+    let distrusts = observed.distrusts_admission.unwrap_or_else(was_reported);
+    distrusts.then(|| Problem::stalled(Reason::StampKeysNotTrusted.with(message)))
 }
 
 fn available_condition(observed: &Observed) -> ConditionSpec {
@@ -311,6 +344,35 @@ mod tests {
             let stalled = desired.iter().find(|condition| condition.type_ == "Stalled");
             assert_eq!(stalled.expect("it is stalled").reason, expected);
             assert!(desired.iter().any(|condition| condition.type_ == "AdmissionEnforced"));
+        }
+    }
+
+    #[test]
+    fn ready_names_the_worst_problem() {
+        let cannot_grow = ExecutionResult {
+            stalled: Some(Reason::VolumesCannotGrow.with("")),
+            ..ExecutionResult::default()
+        };
+        let updating = || ClusterPhase::Changing(Reason::RollingUpdate.with(""));
+        let stalled = |reason: Reason| ClusterPhase::Stalled(reason.with(""));
+        let none = &ExecutionResult::default();
+        for (phase, result, down, distrusts, expected) in [
+            (ClusterPhase::Steady, none, 0, false, "Serving"),
+            (ClusterPhase::Steady, none, 1, false, "NodesMissing"),
+            (ClusterPhase::Steady, none, 0, true, "StampKeysNotTrusted"),
+            (updating(), &cannot_grow, 1, false, "VolumesCannotGrow"),
+            (updating(), &cannot_grow, 1, true, "StampKeysNotTrusted"),
+            (updating(), &cannot_grow, 2, true, "NoQuorum"),
+            (stalled(Reason::InvalidSpec), none, 2, false, "NoQuorum"),
+            (stalled(Reason::AuthorityMissing), none, 0, true, "StampKeysNotTrusted"),
+            (stalled(Reason::QuorumLost), &cannot_grow, 2, true, "QuorumLost"),
+        ] {
+            let mut observed = running_cluster(3, 3);
+            observed.node_statuses[3 - down..].fill(None);
+            observed.distrusts_admission = Some(distrusts);
+            let steps = Vec::new();
+            let desired = desired_conditions(&observed, &Plan { steps, phase }, result, None);
+            assert_eq!((desired[0].type_, desired[0].reason.as_str()), ("Ready", expected));
         }
     }
 

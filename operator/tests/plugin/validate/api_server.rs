@@ -147,7 +147,7 @@ fn transition_rules_compare_a_cluster_with_the_base() {
     checkout.write("base.yaml", cluster(json!({})));
     for (storage, code, part) in [
         (json!({"size": "11G"}), 0, "0 errors"),
-        (json!({"size": "10G"}), 3, "volumes cannot shrink"),
+        (json!({"size": "10G"}), 0, "volumes cannot shrink below"),
         (json!({"storageClassName": "fast"}), 3, "immutable after bootstrap"),
     ] {
         checkout.write("c.yaml", cluster(storage));

@@ -16,13 +16,14 @@ const REQUIRED_CRDS: [&str; 5] = [
     "confmanlogins",
 ];
 /// Condition types and statuses that produce a warning.
-const WARNING_CONDITIONS: [(&str, &str); 6] = [
+const WARNING_CONDITIONS: [(&str, &str); 7] = [
     ("Paused", "True"),
     ("StampKeyExpires", "True"),
     ("BackupSucceeded", "False"),
     ("GovernancePending", "True"),
     ("GovernanceDiffers", "True"),
     ("OrphanedPaths", "True"),
+    ("Spread", "False"),
 ];
 
 pub(super) async fn check(connection: &Connection, cluster: &Result<ConfmanCluster, Failure>) -> Vec<Finding> {

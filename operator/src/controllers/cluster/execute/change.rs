@@ -149,7 +149,7 @@ fn expansion_denied_message(claim: &str, denial: &str, observed: &Observed) -> S
         )
     };
     format!(
-        "spec.storage.size: {denial}. Let the storage class expand volumes (allowVolumeExpansion: true), or {alternative}"
+        "spec.storage.size: {denial}. Let the storage class expand volumes (allowVolumeExpansion: true), set the size back, or {alternative}"
     )
 }
 

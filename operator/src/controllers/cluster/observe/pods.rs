@@ -9,12 +9,13 @@ use kube::api::ListParams;
 use super::obstacles;
 use crate::controllers::cluster::model::ObservedPod;
 use crate::controllers::cluster::resources::pod::cluster_id_from_pod;
-use crate::controllers::cluster::resources::settings::SETTINGS_ANNOTATION;
+use crate::controllers::cluster::resources::settings::{RESTARTED_AT_ANNOTATION, SETTINGS_ANNOTATION};
 use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::context::Context;
 
-/// Returns the first `count` pods of the cluster by ordinal, with `None` for a missing pod.
+/// Returns the first `count` pods of the cluster by ordinal, with `None` for a missing pod. Tells the node clients
+/// their IP addresses.
 pub(crate) async fn observe(
     names: &ClusterNames,
     count: usize,
@@ -25,10 +26,15 @@ pub(crate) async fn observe(
         .list(&ListParams::default().labels(&names.pod_label_selector()))
         .await;
     let listed = listed.map_err(Error::kubernetes("list the pods of the cluster"))?;
-    let by_name = listed.iter().map(|pod| (pod.name_any(), to_observed_pod(pod)));
-    let mut found: BTreeMap<_, _> = by_name.collect();
-    let pod = |ordinal| found.remove(&names.pod(ordinal));
-    Ok((0..count).map(pod).collect())
+    let by_name: BTreeMap<_, _> = listed.iter().map(|pod| (pod.name_any(), pod)).collect();
+    let mut pods = Vec::new();
+    for ordinal in 0..count {
+        let pod = by_name.get(&names.pod(ordinal)).copied();
+        let ip = pod.and_then(|pod| pod.status.as_ref()?.pod_ip.as_ref()?.parse().ok());
+        context.node_clients().pod_ips.record(names.host(ordinal), ip);
+        pods.push(pod.map(to_observed_pod));
+    }
+    Ok(pods)
 }
 
 fn to_observed_pod(pod: &Pod) -> ObservedPod {
@@ -41,6 +47,7 @@ fn to_observed_pod(pod: &Pod) -> ObservedPod {
     ObservedPod {
         uid: pod.uid().unwrap_or_default(),
         settings_digest: pod.annotations().get(SETTINGS_ANNOTATION).cloned(),
+        restarted_at: pod.annotations().get(RESTARTED_AT_ANNOTATION).cloned(),
         cluster_id: pod.spec.as_ref().and_then(cluster_id_from_pod),
         kubernetes_node: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
         is_running,

@@ -23,12 +23,19 @@ fn synced_stateful_set(observed: &Observed) -> Option<&StatefulSet> {
 /// Pods, each with its ordinal.
 type PodsWithOrdinals<'a> = Vec<(usize, &'a ObservedPod)>;
 
-/// Returns the pods with an outdated settings digest, split into terminating and remaining ones.
+/// Returns the pods with an outdated settings digest or from before a `kubectl rollout restart`, split into terminating
+/// and remaining ones.
 fn outdated_pods(observed: &Observed) -> (PodsWithOrdinals<'_>, PodsWithOrdinals<'_>) {
     let desired_digest = settings::digest(&observed.cluster.spec);
+    let set = observed.stateful_set.as_ref();
+    let restart = set.and_then(|set| settings::template_annotation(set, settings::RESTARTED_AT_ANNOTATION));
+    let is_outdated = |pod: &ObservedPod| {
+        let awaits_restart = restart.is_some() && pod.restarted_at.as_ref() != restart;
+        awaits_restart || pod.settings_digest.as_ref() != Some(&desired_digest)
+    };
     let pods = observed.pods.iter().enumerate();
     let pods = pods.filter_map(|(ordinal, pod)| Some((ordinal, pod.as_ref()?)));
-    pods.filter(|(_, pod)| pod.settings_digest.as_ref() != Some(&desired_digest))
+    pods.filter(|(_, pod)| is_outdated(pod))
         .partition(|(_, pod)| pod.is_terminating)
 }
 

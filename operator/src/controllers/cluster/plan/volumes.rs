@@ -17,7 +17,7 @@ pub(crate) fn recreate_unused_claims(observed: &Observed) -> Option<PendingChang
         let (desired_size, desired_class) = (&spec.storage.size, spec.storage.storage_class_name.as_ref());
         // If the spec has no storage class, Kubernetes fills in the default one, which does not count as a difference.
         let is_other_class = desired_class.is_some() && class != desired_class;
-        (quantity_to_bytes(size) - quantity_to_bytes(desired_size)).abs() >= 1.0 || is_other_class
+        is_other_size(size, desired_size) || is_other_class
     };
     let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage)?;
     let message = "the volume claims are being recreated to match spec.storage".to_owned();
@@ -52,11 +52,12 @@ pub(crate) fn recreate_volume(observed: &Observed, ordinal: usize) -> Option<Ope
     })
 }
 
-/// Expands storage to `spec.storage.size`: first the claim template, then the existing claims.
+/// Expands storage to `spec.storage.size`: first the claim template, then the existing claims. A size that never
+/// took effect is taken back in the same way.
 pub(crate) fn plan_expansion(observed: &Observed) -> Option<PendingChange> {
     let desired = &observed.cluster.spec.storage.size;
     let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage);
-    if template.is_some_and(|template| quantity_to_bytes(&template.size) < quantity_to_bytes(desired)) {
+    if template.is_some_and(|template| is_other_size(&template.size, desired)) {
         let message = format!("new volumes get {desired}");
         let operations = vec![Operation::RecreateStatefulSet];
         return Some(PendingChange::new(Reason::VolumesGrow, operations, message));
@@ -73,7 +74,7 @@ pub(crate) fn plan_expansion(observed: &Observed) -> Option<PendingChange> {
             continue;
         };
         undersized.push(format!("{claim} has {capacity}"));
-        if quantity_to_bytes(&observed_claim.requested_size) < quantity_to_bytes(desired) {
+        if is_other_size(&observed_claim.requested_size, desired) {
             let size = desired.clone();
             operations.push(Operation::GrowVolume { claim, size });
         }
@@ -85,9 +86,21 @@ pub(crate) fn plan_expansion(observed: &Observed) -> Option<PendingChange> {
     Some(PendingChange::new(Reason::VolumesGrow, operations, message))
 }
 
+/// Returns the size that every bound volume has reached. Storage that a provisioner adds by rounding up does not count.
+pub(crate) fn size_in_effect(observed: &Observed) -> Option<String> {
+    let claims = observed.claims.iter().flatten();
+    let sizes = claims.filter_map(|claim| Some([&claim.requested_size, claim.capacity.as_ref()?]));
+    let by_bytes = |left: &&String, right: &&String| quantity_to_bytes(left).total_cmp(&quantity_to_bytes(right));
+    sizes.flatten().min_by(by_bytes).cloned()
+}
+
+fn is_other_size(left: &str, right: &str) -> bool {
+    (quantity_to_bytes(left) - quantity_to_bytes(right)).abs() >= 1.0
+}
+
 /// Parses a Kubernetes quantity such as `10Gi` into bytes; 0 if it is malformed. An `f64` is precise enough for every
 /// size that the CRD schema allows.
-fn quantity_to_bytes(quantity: &str) -> f64 {
+pub(crate) fn quantity_to_bytes(quantity: &str) -> f64 {
     const UNITS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
     let digits = quantity.trim_end_matches(|character: char| character.is_ascii_alphabetic());
     let unit = &quantity[digits.len()..];

@@ -44,6 +44,13 @@ pub(super) fn selector_labels(names: &ClusterNames) -> Labels {
     ])
 }
 
+/// Selects the same pods as [`selector_labels`]. AKS Automatic refuses two Services with one selector and port.
+pub(super) fn component_labels(names: &ClusterNames) -> Labels {
+    let mut labels = selector_labels(names);
+    labels.insert("app.kubernetes.io/component".to_owned(), "node".to_owned());
+    labels
+}
+
 pub(super) fn pod_selector(names: &ClusterNames) -> LabelSelector {
     LabelSelector {
         match_labels: Some(selector_labels(names)),
@@ -54,8 +61,7 @@ pub(super) fn pod_selector(names: &ClusterNames) -> LabelSelector {
 /// Returns the labels of a child resource: those from `spec.metadata`, overridden by the operator's own.
 pub(crate) fn labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     let mut labels = cluster.spec.metadata.clone().unwrap_or_default().labels;
-    labels.extend(selector_labels(names));
-    labels.insert("app.kubernetes.io/component".to_owned(), "node".to_owned());
+    labels.extend(component_labels(names));
     labels.insert("app.kubernetes.io/managed-by".to_owned(), "confman-operator".to_owned());
     labels
 }

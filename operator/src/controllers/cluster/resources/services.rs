@@ -4,7 +4,7 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::metadata::{metadata_with_name, selector_labels};
+use super::metadata::{component_labels, metadata_with_name, selector_labels};
 use super::ports::{HTTP_PORT, HTTPS_PORT, NamedPort, PORTS};
 use crate::names::ClusterNames;
 
@@ -28,7 +28,7 @@ pub(super) fn client_service(cluster: &ConfmanCluster, names: &ClusterNames, off
     Service {
         metadata: metadata_with_name(&names.cluster),
         spec: Some(ServiceSpec {
-            selector: Some(selector_labels(names)),
+            selector: Some(component_labels(names)),
             ports: Some(service_ports(cluster, &[HTTP_PORT], offers_https)),
             ..ServiceSpec::default()
         }),

@@ -17,10 +17,13 @@ use serde_json::{Value, json};
 
 use super::convert::convert;
 use super::tls;
+use crate::controllers::cluster::placement::ZONE_LABEL;
 use crate::error::Error;
 
 /// Pod annotation with the digest of the spec that the pod was created from.
 pub(crate) const SETTINGS_ANNOTATION: &str = "confman.io/settings";
+/// The annotation that `kubectl rollout restart` sets in the pod template.
+pub(crate) const RESTARTED_AT_ANNOTATION: &str = "kubectl.kubernetes.io/restartedAt";
 const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 /// Spec fields that do not affect pods, and so are left out of the digest.
 const NON_POD_FIELDS: [&str; 13] = [
@@ -87,8 +90,12 @@ pub(super) fn pod_annotations(spec: &ConfmanClusterSpec) -> BTreeMap<String, Str
 }
 
 pub(crate) fn template_matches_spec(spec: &ConfmanClusterSpec, set: &StatefulSet) -> bool {
-    let template = set.spec.as_ref().and_then(|set| set.template.metadata.as_ref());
-    template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS_ANNOTATION)) == Some(&digest(spec))
+    template_annotation(set, SETTINGS_ANNOTATION) == Some(&digest(spec))
+}
+
+pub(crate) fn template_annotation<'a>(set: &'a StatefulSet, name: &str) -> Option<&'a String> {
+    let metadata = set.spec.as_ref()?.template.metadata.as_ref()?;
+    metadata.annotations.as_ref()?.get(name)
 }
 
 /// Returns the environment variables for the node settings in `spec`. Unset settings are omitted, so that the node's
@@ -198,14 +205,12 @@ pub(crate) fn scheduling_pod_spec(cluster: &ConfmanCluster, selector: &LabelSele
     let mut spread: Vec<TopologySpreadConstraint> = convert(&topology_spread_constraints)?;
     let mut affinity: Option<Affinity> = convert(&affinity)?;
     if spread.is_empty() {
-        spread.extend(
-            [HOSTNAME_LABEL, "topology.kubernetes.io/zone"].map(|key| TopologySpreadConstraint {
-                topology_key: key.to_owned(),
-                max_skew: 1,
-                when_unsatisfiable: "ScheduleAnyway".to_owned(),
-                ..TopologySpreadConstraint::default()
-            }),
-        );
+        spread.extend([HOSTNAME_LABEL, ZONE_LABEL].map(|key| TopologySpreadConstraint {
+            topology_key: key.to_owned(),
+            max_skew: 1,
+            when_unsatisfiable: "ScheduleAnyway".to_owned(),
+            ..TopologySpreadConstraint::default()
+        }));
         // Also add anti-affinity, because the scheduler ignores both spread constraints on a Kubernetes node that lacks
         // either topology label, and many nodes have no zone.
         let separate_hosts = WeightedPodAffinityTerm {

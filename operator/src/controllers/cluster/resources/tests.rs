@@ -78,6 +78,10 @@ fn remove_later_additions(value: &mut Value) {
         });
         items.iter_mut().for_each(remove_later_additions);
     } else if let Value::Object(fields) = value {
+        // The client Service selects the same pods by one more label.
+        if let Some(Value::Object(selector)) = fields.get_mut("selector") {
+            selector.remove("app.kubernetes.io/component");
+        }
         fields.values_mut().for_each(remove_later_additions);
     }
 }

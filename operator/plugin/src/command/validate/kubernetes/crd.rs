@@ -11,6 +11,9 @@ use super::cel;
 use crate::command::validate::finding::{Finding, Severity};
 use crate::command::validate::manifest::{Kind, Manifest, escape_token};
 
+/// Only the live cluster says how large its volumes are, and so whether a smaller size takes back an edit.
+const VOLUME_SIZE_FIELD: &str = "status.storageSize";
+
 fn schema_of(kind: Kind) -> &'static Value {
     static CLUSTER: LazyLock<Value> = LazyLock::new(derive_schema::<ConfmanCluster>);
     static NAMESPACE: LazyLock<Value> = LazyLock::new(derive_schema::<ConfigNamespace>);
@@ -167,8 +170,10 @@ fn broken_rules(manifest: &Manifest, field: &Field<'_>, old: Option<&Value>) -> 
         let message = validation["message"].as_str().unwrap_or(rule);
         match cel::holds(rule, field.value, old) {
             Some(true) => {}
-            Some(false) => findings.push(manifest.at(Severity::Error, &field.pointer, message)),
-            None => {
+            Some(false) if !rule.contains(VOLUME_SIZE_FIELD) => {
+                findings.push(manifest.at(Severity::Error, &field.pointer, message));
+            }
+            Some(false) | None => {
                 let message = format!("only the API server can check this rule: {message}");
                 findings.push(manifest.at(Severity::Unknown, &field.pointer, message));
             }

@@ -82,6 +82,7 @@ pub(crate) fn running_cluster(members: usize, desired: usize) -> Observed {
         uid: format!("uid-{ordinal}"),
         settings_digest: Some(settings.clone()),
         cluster_id: Some("cluster-1".to_owned()),
+        restarted_at: None,
         kubernetes_node: None,
         is_running: true,
         is_terminating: false,
