@@ -229,6 +229,12 @@ disasters: prepare build ## Run the recovery runbooks on real pods (CASES=NoBack
 	$(if $(CONFMAN_BINARIES),CONFMAN_RELEASED="$(abspath $(CONFMAN_BINARIES))") \
 	cargo test --workspace --locked --test e2e -- disasters:: --ignored --nocapture
 
+.PHONY: maintenance
+maintenance: prepare build ## Test drains, restarts, admin changes and lost stamp keys on real pods (CASES=Maintenance/evictions selects; as root)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "maintenance on real pods" env CONFMAN_GITOPS_CASES="$(CASES)" \
+	cargo test --workspace --locked --test e2e -- maintenance:: --ignored --nocapture
+
 .PHONY: newest-kube
 newest-kube: prepare build ## Run the API server tests on the newest Kubernetes that k8s-openapi supports (builds it: minutes)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build newest

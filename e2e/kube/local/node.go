@@ -186,7 +186,7 @@ resolvConf: /run/cluster/node/resolv.conf
 rotateCertificates: false
 `
 
-// A name outside the cluster is refused: there is no way out of the cage.
+// A name outside the cluster is refused: there is no way out of the cage. Answers are cached as on AKS.
 const dnsFile = `.:53 {
     bind %s
     errors
@@ -194,7 +194,9 @@ const dnsFile = `.:53 {
     kubernetes cluster.local in-addr.arpa {
         kubeconfig /run/cluster/kubeconfigs/coredns system:coredns
         pods insecure
+        ttl 30
     }
+    cache 30
 }
 `
 

@@ -14,6 +14,7 @@ mod incident;
 mod kube;
 mod kubeconform;
 mod lifecycle;
+mod maintenance;
 mod nginx_reviewer;
 mod quickstart;
 mod released;
