@@ -230,9 +230,10 @@ disasters: prepare build ## Run the recovery runbooks on real pods (CASES=NoBack
 	cargo test --workspace --locked --test e2e -- disasters:: --ignored --nocapture
 
 .PHONY: maintenance
-maintenance: prepare build ## Test drains, restarts, admin changes and lost stamp keys on real pods (CASES=Maintenance/evictions selects; as root)
+maintenance: prepare build ## Test drains, restarts, admin changes and lost stamp keys on real pods (CASES=Evictions selects; CONFMAN_BINARIES=DIR tests a release; as root)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(STEP) "maintenance on real pods" env CONFMAN_GITOPS_CASES="$(CASES)" \
+	$(if $(CONFMAN_BINARIES),CONFMAN_RELEASED="$(abspath $(CONFMAN_BINARIES))") \
 	cargo test --workspace --locked --test e2e -- maintenance:: --ignored --nocapture
 
 .PHONY: newest-kube

@@ -1,4 +1,4 @@
-// A platform team's routine work on a cluster that the chart creates. Each case ends in a change that a pod reads.
+// A platform team's routine work on a cluster. Each case ends in a change that a pod reads.
 
 package pods
 
@@ -31,22 +31,30 @@ func TestMaintenance(t *testing.T) {
 	s.await("the shared host is reported", s.object(), hasCondition("Spread", "False", "QuorumOnOneHost"))
 	s.replaceAdmin()
 
+	p := s.addReaders()
+	p.runCase("rollout-restart", restartWithKubectl)
+	p.runCase("memory-typo", mistypeMemory)
+	p.runCase("cannot-grow", takeBackVolumeSize)
+	p.runCase("stamp-keys", loseStampKeys)
+	p.runCase("host-network", moveAdmissionToHost)
+}
+
+// This test needs no chart, so it also runs on a release.
+func TestMaintenanceEvictions(t *testing.T) {
+	newStore(t, 3).addReaders().runCase("evictions", evictInTurn)
+}
+
+func (s store) addReaders() platformTeam {
 	p := platformTeam{s.addHTTPTeam()}
 	p.publishValue(valuePrefix + "first")
-	p.loadPrograms(t, "readers", build(t, "poller"))
+	p.loadPrograms(s.T, "readers", build(s.T, "poller"))
 	stale := p.poller("http://demo." + s.name + ".svc:8080")
 	p.startPod("checkout", map[string][]string{
 		"stale":        stale,
 		"linearizable": {stale[0], stale[1] + "?consistency=linearizable", stale[2]},
 	})
 	p.awaitOutput(valuePrefix, staleReader, linearizableReader)
-
-	p.runCase("evictions", evictInTurn)
-	p.runCase("rollout-restart", restartWithKubectl)
-	p.runCase("memory-typo", mistypeMemory)
-	p.runCase("cannot-grow", takeBackVolumeSize)
-	p.runCase("stamp-keys", loseStampKeys)
-	p.runCase("host-network", moveAdmissionToHost)
+	return p
 }
 
 func (p platformTeam) runCase(name string, scenario func(platformTeam)) {
