@@ -3138,6 +3138,7 @@ spec:
     storage: true
     subresources:
       status: {}
+
 ---
 # Source: confman-crds/templates/configset.yaml
 # Made from the types in crds/src by `make generate`.
@@ -3664,6 +3665,7 @@ spec:
     storage: true
     subresources:
       status: {}
+
 ---
 # Source: confman-crds/templates/confmancluster.yaml
 # Made from the types in crds/src by `make generate`.
@@ -6132,6 +6134,7 @@ spec:
         specReplicasPath: .spec.replicas
         statusReplicasPath: .status.readyReplicas
       status: {}
+
 ---
 # Source: confman-crds/templates/confmanlogin.yaml
 # Made from the types in crds/src by `make generate`.
@@ -6259,6 +6262,7 @@ spec:
     storage: true
     subresources:
       status: {}
+
 ---
 # Source: confman-crds/templates/publishrequest.yaml
 # Made from the types in crds/src by `make generate`.
@@ -7725,6 +7729,7 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanlogins/status]
     verbs: [patch]
+
 ---
 # Source: confman/templates/admission-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -7825,6 +7830,7 @@ subjects:
   - kind: ServiceAccount
     name: confman-admission
     namespace: confman-system
+
 ---
 # Source: confman/templates/operator-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -7842,6 +7848,7 @@ subjects:
   - kind: ServiceAccount
     name: confman-operator
     namespace: confman-system
+
 ---
 # Source: confman/templates/admission.yaml
 # The stamping service: two replicas, so that people can ask and review while one moves.
@@ -7939,6 +7946,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+
 ---
 # Source: confman/templates/operator.yaml
 # The operator: one replica leads by its Lease, the other one waits.
@@ -8018,6 +8026,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+
 ---
 # Source: confman/templates/webhooks.yaml
 # The stamping webhook. It matches by content, never by caller: what stamps nothing goes on while admission is down.
@@ -8167,6 +8176,7 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
+
 ---
 # Source: confman/templates/workload-webhooks.yaml
 # The webhooks for the objects of teams. They deny only a deploy that breaks a rule, and a failure is ignored.
@@ -8340,6 +8350,7 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
+
 ---
 # Source: confman/templates/login-policy.yaml
 # Admission signs a ConfmanLogin only once it is stored, so this policy is what ties it to the authenticated caller.
@@ -8933,6 +8944,7 @@ metadata:
 spec:
   policyName: confman-login
   validationActions: [Deny]
+
 ---
 # Source: confman/templates/policies.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -9054,6 +9066,7 @@ metadata:
 spec:
   policyName: confman-stamp-keys
   validationActions: [Deny]
+
 ---
 # Source: confman/templates/rollout-policy.yaml
 apiVersion: admissionregistration.k8s.io/v1
