@@ -4,6 +4,7 @@ package pods
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"confman.io/e2e/gitops/live"
@@ -69,6 +70,16 @@ func (s store) publishAs(requester, reviewer string) {
 	s.applyManifest("PublishRequest", "launch", fields{"status": fields{"reviews": []fields{review}}},
 		"--server-side", "--subresource=status", "--field-manager=bob", "--force-conflicts", "--as="+reviewer)
 	s.await("the value is published", path, live.InState("Published"))
+
+	s.step("A late review is refused without advice about field conflicts.")
+	review["decision"] = "Reject"
+	late := s.kubectlCommand("apply", "--filename=-", "--server-side", "--subresource=status", "--field-manager=bob", "--force-conflicts", "--as="+reviewer)
+	late.Stdin = strings.NewReader(toJSON(fields{
+		"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest", "metadata": fields{"name": "launch"}, "status": fields{"reviews": []fields{review}},
+	}))
+	printed, _ := s.try(late)
+	s.check(contains(printed, "can no longer be reviewed"))
+	s.check(ensure(!strings.Contains(printed, "--force-conflicts"), "kubectl gives advice: %s", printed))
 }
 
 func removeDefaultStorageClass(s store) []string {
