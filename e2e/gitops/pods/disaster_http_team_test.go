@@ -64,10 +64,20 @@ func (s store) addHTTPTeam() httpTeam {
 // applyManifest applies one of Confman's resources, whose spec or status is in `manifest`.
 func (t *team) applyManifest(kind, name string, manifest fields, flags ...string) {
 	t.Helper()
+	t.run(t.applyCommand(kind, name, manifest, flags...))
+}
+
+func (t *team) applyCommand(kind, name string, manifest fields, flags ...string) *exec.Cmd {
 	manifest["apiVersion"], manifest["kind"], manifest["metadata"] = "confman.io/v1alpha1", kind, fields{"name": name}
 	command := t.kubectlCommand(append([]string{"apply", "--filename=-"}, flags...)...)
 	command.Stdin = strings.NewReader(toJSON(manifest))
-	t.run(command)
+	return command
+}
+
+// reviewCommand applies `review` as the manual says. The flag `login` chooses who runs it.
+func (t *team) reviewCommand(kind, name string, review fields, fieldManager, login string) *exec.Cmd {
+	return t.applyCommand(kind, name, fields{"status": fields{"reviews": []fields{review}}},
+		"--server-side", "--subresource=status", "--field-manager="+fieldManager, "--force-conflicts", login)
 }
 
 func (t *team) approveAsSecondAdmin(path string, digestField ...string) {
@@ -76,8 +86,7 @@ func (t *team) approveAsSecondAdmin(path string, digestField ...string) {
 		return ensure(textAt(object, digestField...) != "", "the status is %s", toJSON(object["status"]))
 	})
 	review := fields{"reviewer": "platform", "decision": "Approve", "reviewedDigest": textAt(object, digestField...)}
-	t.applyManifest(textAt(object, "kind"), nameOf(object), fields{"status": fields{"reviews": []fields{review}}},
-		"--server-side", "--subresource=status", "--field-manager=platform", "--force-conflicts", "--context=platform")
+	t.run(t.reviewCommand(textAt(object, "kind"), nameOf(object), review, "platform", "--context=platform"))
 }
 
 func (h httpTeam) setViewers(accounts ...string) {

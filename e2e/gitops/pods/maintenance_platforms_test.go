@@ -67,17 +67,12 @@ func (s store) publishAs(requester, reviewer string) {
 	path := s.confmanPath("publishrequests/launch")
 	request := s.await("the request awaits review", path, live.InState("PendingReview"))
 	review := fields{"reviewer": reviewer, "decision": "Approve", "reviewedDigest": textAt(request, "status", "digest")}
-	s.applyManifest("PublishRequest", "launch", fields{"status": fields{"reviews": []fields{review}}},
-		"--server-side", "--subresource=status", "--field-manager=bob", "--force-conflicts", "--as="+reviewer)
+	s.run(s.reviewCommand("PublishRequest", "launch", review, "bob", "--as="+reviewer))
 	s.await("the value is published", path, live.InState("Published"))
 
 	s.step("A late review is refused without advice about field conflicts.")
 	review["decision"] = "Reject"
-	late := s.kubectlCommand("apply", "--filename=-", "--server-side", "--subresource=status", "--field-manager=bob", "--force-conflicts", "--as="+reviewer)
-	late.Stdin = strings.NewReader(toJSON(fields{
-		"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest", "metadata": fields{"name": "launch"}, "status": fields{"reviews": []fields{review}},
-	}))
-	printed, _ := s.try(late)
+	printed, _ := s.try(s.reviewCommand("PublishRequest", "launch", review, "bob", "--as="+reviewer))
 	s.check(contains(printed, "can no longer be reviewed"))
 	s.check(ensure(!strings.Contains(printed, "--force-conflicts"), "kubectl gives advice: %s", printed))
 }

@@ -126,8 +126,7 @@ func (s store) replaceAdmin() {
 	s.run(s.upgrade())
 	s.awaitReason("WaitingForReviews")
 	review := fields{"reviewer": "bob", "decision": "Approve", "reviewedDigest": textAt(s.get(s.object()), "status", "governance", "digest")}
-	s.applyManifest("ConfmanCluster", "demo", fields{"status": fields{"reviews": []fields{review}}},
-		"--server-side", "--subresource=status", "--field-manager=bob", "--force-conflicts", "--context=bob")
+	s.run(s.reviewCommand("ConfmanCluster", "demo", review, "bob", "--context=bob"))
 	s.awaitReason("Serving")
 	eventually(s.T, "Bob has lost his rights", func() error {
 		printed, _ := s.try(s.kubectlCommand("auth", "can-i", "get", "confmanclusters", "--context=bob"))
