@@ -416,6 +416,12 @@ bench-cost: prepare ## Measure idle API calls, pod creation, undo time and memor
 	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(TUNING)))" \
 	cargo test --workspace --locked --quiet --test admission -- --ignored --nocapture bench_cost
 
+.PHONY: bench-sweep
+bench-sweep: prepare ## Compare the CPU time of one team's jobs in a usual and a tenfold company (SIZES=200,2000 ONLY=SUBSTRING,... KEEP=DIR; tuning build, or CONFMAN_BINARIES=DIR)
+	@$(if $(CONFMAN_BINARIES),,$(STEP) "tuning build" cargo build --workspace --profile tuning --locked --bin confman-node)
+	@e2e/scripts/sweep.py "$(or $(CONFMAN_BINARIES),$(TUNING))/confman-node" \
+	$(if $(SIZES),--sizes "$(SIZES)") $(if $(ONLY),--only "$(ONLY)") $(if $(KEEP),--keep "$(KEEP)")
+
 .PHONY: bench-validate
 bench-validate: prepare ## Time offline validation of 1,000 and 4,000 ConfigSets (release build, or CONFMAN_BINARIES=DIR)
 	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" cargo build --workspace --release --locked --bin kubectl-confman)
