@@ -23,6 +23,7 @@ use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use self::model::EditState;
+pub(super) use self::order::find_premature_deletes;
 pub use crate::compat::in_controllers_config_set::*;
 use crate::controllers::delivery;
 use crate::error::{Error, with_causes};

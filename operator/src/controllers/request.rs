@@ -243,6 +243,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let will_reconcile_again = delay.is_some() || written_version != read_version;
     if let (Some(version), Some(request), []) = (written_version, &result.request, result.refused_reviews.as_slice())
         && will_reconcile_again
+        && !matches!(plan, Plan::Wait(_))
     {
         context.synced_requests().remember(&uid, version, request);
     }

@@ -86,8 +86,14 @@ impl Cluster {
 
     /// Ends the operator wherever it is, as a crash would, and starts another.
     pub(crate) async fn restart_operator(&self) {
+        self.without_operator(async {}).await;
+    }
+
+    /// Runs `work` between the crash of the operator and the start of another.
+    pub(crate) async fn without_operator(&self, work: impl Future<Output = ()>) {
         let mut operator = self.operator.lock().await;
         operator.abort();
+        work.await;
         *operator = self.world.run_operator_for(&self.world, &self.nodes, true).await;
     }
 

@@ -281,6 +281,11 @@ pub fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequest
     }
 }
 
+/// Whether the values of `spec` are meant to stay, unlike those of a standby or temporary change.
+pub const fn is_permanent(spec: &ConfigSetSpec) -> bool {
+    spec.standby.is_none() && spec.expires_after.is_none()
+}
+
 /// Returns the digest of `spec`, which the requester's stamp covers.
 pub fn request_digest(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
     request_spec(spec).map(|spec| spec_digest(&spec))

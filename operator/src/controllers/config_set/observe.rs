@@ -100,8 +100,7 @@ async fn read_nodes(
     connection: &ClusterConnection,
 ) -> Result<CompareResponse, ClientError> {
     let (client, namespace) = (&connection.client, connection.path.clone());
-    let is_permanent = observed.set.spec.standby.is_none() && observed.set.spec.expires_after.is_none();
-    if is_permanent && observed.can_order_edits {
+    if config_set::is_permanent(&observed.set.spec) && observed.can_order_edits {
         observed.records = Some(client.list_managed_keys(&namespace).await?);
     }
 

@@ -1,18 +1,21 @@
 //! Orders the edits of one commit, so that a key which moves between a parent and its children never goes missing.
 //!
 //! The request of an edit that prunes a key opens only after the sets that supply that key have published it. Its
-//! reviewers then see what readers will really get, and the supplier cannot outdate it.
+//! reviewers then see what readers will really get, and the supplier cannot outdate it. A request that was open before
+//! the supplier appeared is replaced, and its approvals are not relayed in the meantime.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_api::ids::NamespacePath;
-use confman_crds::{ConfigNamespace, PendingKey};
+use confman_crds::{ConfigNamespace, PendingKey, PublishRequest};
 use confman_translate::config_set::inherits;
 use kube::ResourceExt as _;
+use kube::runtime::reflector::ObjectRef;
 
 use crate::names::ClusterNames;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
+use crate::runtime::caches::stores::Stores;
 
 /// A set that has to publish `key` before another set prunes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,10 +83,14 @@ impl<'a> Tree<'a> {
         Self { sets, isolated }
     }
 
+    fn find(&self, set: &ConfigSetSummary) -> Option<(usize, &Placed<'a>)> {
+        let mut sets = self.sets.iter().enumerate();
+        sets.find(|(_, placed)| placed.set.metadata.uid == set.metadata.uid)
+    }
+
     /// Lists the sets for which `set` must wait before it prunes `deletes`.
     pub(super) fn suppliers(&self, set: &ConfigSetSummary, deletes: &[String]) -> Vec<Supplier> {
-        let mut sets = self.sets.iter().enumerate();
-        let Some((index, own)) = sets.find(|(_, placed)| placed.set.metadata.uid == set.metadata.uid) else {
+        let Some((index, own)) = self.find(set) else {
             return Vec::new();
         };
 
@@ -141,6 +148,41 @@ impl<'a> Tree<'a> {
         }
         seen.contains(&goal)
     }
+}
+
+/// Lists those of `deletes` that readers might lack if the open `request` of a set were published now. A later commit
+/// may have moved them to another set, and the controller of sets may not have replaced the request yet.
+pub(crate) async fn find_premature_deletes(
+    request: &PublishRequest,
+    deletes: Vec<String>,
+    stores: &Stores,
+) -> Vec<String> {
+    let Some(reference) = request.spec.config_set_ref.as_ref().filter(|_| !deletes.is_empty()) else {
+        return Vec::new();
+    };
+    if stores.sets.wait_until_ready().await.is_err() || stores.namespaces.wait_until_ready().await.is_err() {
+        return deletes;
+    }
+
+    let namespace = request.namespace().unwrap_or_default();
+    let set = stores.sets.get(&ObjectRef::new(&reference.name).within(&namespace));
+    let target = ObjectRef::new(&request.spec.namespace_ref.name).within(&namespace);
+    let (Some(set), Some(target)) = (set, stores.namespaces.get(&target)) else {
+        return Vec::new();
+    };
+
+    let sets = stores.sets.state();
+    let tree = Tree::around(&target, &stores.namespaces.state(), &sets);
+    let Some((_, own)) = tree.find(&set) else {
+        return Vec::new();
+    };
+    let may_be_needed = |dependency: &Dependency<'_>| {
+        let supplier = tree.sets.get(dependency.supplier);
+        dependency.is_needed || supplier.is_some_and(|supplier| !supplier.set.is_observed())
+    };
+    let awaited = tree.dependencies(own, &deletes).into_iter().filter(may_be_needed);
+    let keys: BTreeSet<_> = awaited.map(|dependency| dependency.key.to_owned()).collect();
+    keys.into_iter().collect()
 }
 
 /// Returns `None` if a deletion of `key` need not wait for `set`, and else whether readers would lack the key.

@@ -1,9 +1,10 @@
 //! Types that the request controller's steps share: the observed state, the plan and its result.
 
 use confman_api::ids::{NamespacePath, RequestId};
-use confman_api::internal::{PublishRequestView, ReviewRequest, SubmitRequest, WithdrawRequest};
+use confman_api::internal::{Decision, PublishRequestView, ReviewRequest, SubmitRequest, WithdrawRequest};
 use confman_api::warning::Warning;
 use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
+use confman_translate::parse_decision;
 
 use crate::node_client::result_cache::CachedResults;
 use crate::reason::{Cause, Reason};
@@ -22,6 +23,8 @@ pub(crate) struct Observed {
     pub namespace_revision: Option<i64>,
     /// The cached results of reviews that were already relayed.
     pub cached_results: CachedResults,
+    /// The keys that the request of a `ConfigSet` must not prune yet, because readers might lack them.
+    pub premature_deletes: Vec<String>,
 }
 
 impl Observed {
@@ -45,7 +48,7 @@ pub(crate) enum RequestLookup {
 pub(crate) enum Plan {
     /// The object is terminating; the sweep task withdraws the request afterwards.
     Deleting,
-    /// The request is waiting for its `ConfigNamespace` or cluster.
+    /// The request is waiting for its `ConfigNamespace`, its cluster or another `ConfigSet`.
     Wait(Cause),
     /// The request can never be submitted.
     Stall(Cause),
@@ -64,6 +67,16 @@ pub(crate) enum ReviewAction {
     Withdraw(Review, Box<WithdrawRequest>),
     /// Send nothing, and only report this rejection: the review was rejected before, or has no valid stamp.
     Rejected(RefusedReview),
+}
+
+impl ReviewAction {
+    /// The decision that the cluster is sent, if any.
+    pub(super) fn decision(&self) -> Option<Decision> {
+        match self {
+            Self::Review(review, _) | Self::Withdraw(review, _) => parse_decision(&review.decision).ok(),
+            Self::Rejected(_) => None,
+        }
+    }
 }
 
 /// The result of sending a plan's commands to the nodes.

@@ -2,12 +2,14 @@
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::RequestId;
+use confman_api::internal::Operation;
 use confman_crds::PublishRequest;
 use confman_translate as translate;
 use confman_translate::text::truncate;
 use kube::ResourceExt as _;
 
 use super::model::{Observed, RequestLookup};
+use crate::controllers::config_set::find_premature_deletes;
 use crate::error::{Error, with_causes};
 use crate::reason::Reason;
 use crate::runtime::caches::request_summary::RequestSummary;
@@ -66,6 +68,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
         }
     };
     let observed = Observed {
+        premature_deletes: find_premature_deletes(&object, reviewed_deletes(&object, &view), context.stores()).await,
         object,
         id,
         view,
@@ -74,6 +77,20 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
         cached_results: context.result_cache().for_object(&uid),
     };
     Ok(Observation::Complete(Box::new(observed), client))
+}
+
+/// The keys that relaying the reviews of `object` could delete.
+fn reviewed_deletes(object: &PublishRequest, view: &RequestLookup) -> Vec<String> {
+    let has_reviews = object.status.as_ref().is_some_and(|status| !status.reviews.is_empty());
+    let RequestLookup::Found(request) = view else {
+        return Vec::new();
+    };
+    if !has_reviews || request.state.is_final() {
+        return Vec::new();
+    }
+    let changes = request.key_changes().into_iter();
+    let deletes = changes.filter(|change| change.operation == Operation::Delete && !change.unchanged);
+    deletes.map(|change| change.key.to_string()).collect()
 }
 
 /// Returns the full object from the watch cache. Returns `None`, so that the caller reads it from the API server, if

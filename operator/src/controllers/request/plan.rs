@@ -26,8 +26,23 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         RequestLookup::Unavailable(cause) => Plan::Wait(cause.clone()),
         RequestLookup::NotSubmitted | RequestLookup::Lost => plan_submission(observed),
         RequestLookup::Found(view) if !view.state.is_final() && observed.changed_path(view).is_some() => Plan::Close,
-        RequestLookup::Found(view) => Plan::Relay(plan_reviews(observed, view)),
+        RequestLookup::Found(view) => plan_relay(observed, plan_reviews(observed, view)),
     }
+}
+
+/// Keeps back the reviews that would prune a key too early. A rejection or withdrawal never waits.
+fn plan_relay(observed: &Observed, mut actions: Vec<ReviewAction>) -> Plan {
+    let may_publish = |action: &ReviewAction| matches!(action.decision(), Some(Decision::Approve | Decision::Publish));
+    if observed.premature_deletes.is_empty() || !actions.iter().any(may_publish) {
+        return Plan::Relay(actions);
+    }
+
+    actions.retain(|action| !may_publish(action));
+    if actions.iter().any(|action| action.decision().is_some()) {
+        return Plan::Relay(actions);
+    }
+    let keys = conditions::format_list(observed.premature_deletes.iter().cloned());
+    Plan::Wait(Reason::WaitingForKeys.with(format!("it prunes keys that a ConfigSet has yet to publish: {keys}")))
 }
 
 /// A deletion is meant for what existed when it was made, so it is not retried until someone creates its key.

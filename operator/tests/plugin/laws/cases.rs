@@ -108,6 +108,28 @@ async fn late_supplier_replaces_the_open_request_and_a_hotfix_stops_the_next() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn approval_does_not_overtake_a_later_commit_that_keeps_the_key() {
+    let cluster = Cluster::serving().await;
+    let git = Repository::new(&cluster, "git".to_owned()).await;
+    git.publish("eu", json!({"db": 1})).await;
+    git.sync_set("eu", json!({})).await;
+    let (early, _) = git.wait_for("eu", "WaitingForReviews").await;
+    let request = early.status.and_then(|status| status.request).expect("a request");
+
+    let commit_and_approve = async {
+        git.sync_set("top", json!({"db": 2})).await;
+        assert!(git.review(&request, "Approve").await);
+    };
+    cluster.without_operator(commit_and_approve).await;
+    git.wait_for("eu", "WaitingForKeys").await;
+    assert_eq!(git.read("eu").await, json!({"db": 1}));
+
+    git.approve("top").await;
+    git.approve("eu").await;
+    assert_eq!(git.read("eu").await, json!({"db": 2}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn key_that_was_deleted_and_set_by_hand_is_not_taken_over() {
     let cluster = Cluster::serving().await;
     let git = Repository::new(&cluster, "git".to_owned()).await;

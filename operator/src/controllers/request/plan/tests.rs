@@ -39,6 +39,7 @@ fn observed(reviews: &[Value], view: RequestLookup) -> Observed {
         path: None,
         namespace_revision: Some(7),
         cached_results: CachedResults::default(),
+        premature_deletes: Vec::new(),
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_api::internal::{ManagedKeys, Operation};
 use confman_api::setting_name::show_keys;
+use confman_translate::config_set::is_permanent;
 use confman_translate::config_set::{abandoned_message, inherits, not_pruned_message};
 use confman_translate::projection::is_deployed;
 
@@ -22,7 +23,7 @@ fn permanent_sets<'a>(declared: &Declared<'a>) -> BTreeMap<&'a str, BTreeSet<Str
 }
 
 fn is_permanent_set(manifest: &Manifest) -> bool {
-    matches!(&manifest.content, Content::Set(set) if set.spec.standby.is_none() && set.spec.expires_after.is_none())
+    matches!(&manifest.content, Content::Set(set) if is_permanent(&set.spec))
 }
 
 impl<'a> Simulation<'a> {
