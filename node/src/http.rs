@@ -16,11 +16,13 @@ pub mod router;
 pub mod routes;
 mod served;
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
+use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
@@ -38,7 +40,9 @@ use self::response::view_cache::{RenderedView, ViewCache, ViewKey};
 use self::served::{Application, Served, wants_live};
 use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
+use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
+use crate::auth::subtree::is_allowed_anywhere;
 pub use crate::compat::http::*;
 use crate::net::remote::{OverTls, RemoteAddress};
 use crate::raft::Raft;
@@ -104,6 +108,8 @@ pub struct App {
     /// Cancelled when shutdown begins, which makes the node report not ready.
     pub stopping: tokio_util::sync::CancellationToken,
     pub(crate) cut_off_lease: CutOffLease,
+    /// Whether the node has found out which of its stored keys are secret, which reads would otherwise wait for.
+    pub(crate) has_preloaded_marks: Arc<AtomicBool>,
     /// Whether the second public port is open.
     pub(crate) serves_https: bool,
 }
@@ -296,14 +302,24 @@ impl App {
         self.read_blocking(move |view| read(&Gate::new(view, &validator))).await
     }
 
-    /// Returns the cache key of a rendered view with entity tag `etag`, without cursor inputs or compression.
-    pub(crate) fn view_key(&self, inputs: Digest) -> ViewKey {
+    /// Returns whether `caller` may perform `action` in any namespace at or below `path`.
+    pub(crate) fn allows_anywhere(&self, caller: &AuthenticatedCaller, action: Action, path: &NamespacePath) -> bool {
+        let state = self.reader.state();
+        state.read(|view| is_allowed_anywhere(view, caller, action, path))
+    }
+
+    /// Returns the cache key of a rendering of the effective views of `namespaces`, without cursor inputs or compression.
+    pub(crate) async fn view_key(&self, inputs: Digest, namespaces: &[&NamespacePath]) -> ViewKey {
         let validator = self.validator();
+        let mut secrecy_revision = 0;
+        for namespace in namespaces {
+            secrecy_revision = secrecy_revision.max(validator.secrecy_revision_async(namespace).await);
+        }
         ViewKey {
             inputs,
             cursor_inputs: None,
             sealing_keys_digest: validator.secrets().fingerprint(),
-            schemas_fingerprint: validator.schemas_fingerprint(&self.reader.state().namespaces()),
+            secrecy_revision,
             accepts_gzip: false,
         }
     }

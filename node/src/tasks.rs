@@ -6,8 +6,9 @@ pub mod backup;
 pub(crate) mod pull_requests;
 pub mod rotation;
 pub(crate) mod schedule;
+pub(crate) mod secret_marks;
 pub(crate) mod sweep;
 #[cfg(test)]
-mod test_store;
+pub(crate) mod test_store;
 pub mod watch;
 pub mod webhooks;

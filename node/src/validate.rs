@@ -1,6 +1,8 @@
 //! Connects `confman_validate` to this node's store, encryption keys and memory budget.
 
 mod loading;
+#[cfg(test)]
+mod marks_tests;
 mod reencryption;
 mod target;
 #[cfg(test)]
@@ -25,11 +27,14 @@ use confman_store::{ReadError, SnapshotView, StateReader};
 use confman_validate::{CacheLimits, Host};
 pub(crate) use confman_validate::{MaskedRequest, baseline, is_withheld_from_projection};
 pub use confman_validate::{MayRead, SchemaImpact, compile_with_references, own_schema_text, projection_layout};
+use tokio::sync::Semaphore;
 
 use crate::budget::MemoryBudget;
 pub use crate::compat::validate::*;
 use crate::secrets::{KeyPath, SecretError, Secrets};
 use crate::time::now;
+
+const MAX_CONCURRENT_MARK_LOADS: usize = 4;
 
 pub type ValidationError = confman_validate::ValidationError<ReadError>;
 pub(crate) type Gate<'a, 'r> = confman_validate::Gate<'a, SnapshotView<'r>>;
@@ -43,8 +48,8 @@ pub struct Validator {
     pub(crate) state: StateReader,
     pub(crate) schemas: Arc<SchemaCache>,
     secrets: Secrets,
-    /// Makes concurrent readers of namespaces with descendants wait for the first, which may look at thousands.
-    loading_secret_schemas: Arc<tokio::sync::Mutex<()>>,
+    /// Limits the threads that load the marks of secrets, since thousands of readers may need the same ones at once.
+    loading_marks: Arc<Semaphore>,
 }
 
 impl Deref for Validator {
@@ -75,7 +80,7 @@ impl Validator {
             shared,
             state,
             secrets,
-            loading_secret_schemas: Arc::default(),
+            loading_marks: Arc::new(Semaphore::new(MAX_CONCURRENT_MARK_LOADS)),
         }
     }
 

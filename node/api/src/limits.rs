@@ -64,7 +64,7 @@ limits! {
     TEMPORARY_VALUES = "temporary-values", backlog::MAX_TEMPORARY_VALUES, "values", "Temporary values of one namespace at which new ones are refused. Open requests count; activations do not.";
     STANDBY_CHANGES = "standby-changes", backlog::MAX_STANDBY_CHANGES, "changes", "Most standby changes of one namespace, including those in review.";
     DESCENDANTS = "descendants", MAX_DESCENDANTS, "namespaces", "Most namespaces that may inherit from a namespace whose values are changed.";
-    VALIDATION_TIMEOUT = "validation-time", 5_000, "ms", "How long validating a change against its descendants' schemas may take.";
+    VALIDATION_TIMEOUT = "validation-time", 5_000, "ms", "How much CPU time validating a change against its descendants' schemas may take.";
     RESTORE_EVENTS_SCANNED = "restore-walk", 100_000, "events", "Most audit events that a namespace and its descendants may have after the time of a restore point.";
     VALUE_DEPTH = "value-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of JSON in a body.";
     SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";

@@ -136,6 +136,8 @@ pub enum Feature {
     ManagedKeys,
     /// In an object's `onBehalfOf`, a role subject such as `user:dan` names that person.
     CoAuthorSubjects,
+    /// One row lists consecutive events of an ancestor in the audit view of a descendant.
+    InheritedRuns,
 }
 
 impl Feature {
@@ -188,7 +190,7 @@ impl Feature {
             | Self::DeployFloors
             | Self::UnprotectedChildren
             | Self::StagedDeploys => 8,
-            Self::UnknownDeletions | Self::ManagedKeys | Self::CoAuthorSubjects => 9,
+            Self::UnknownDeletions | Self::ManagedKeys | Self::CoAuthorSubjects | Self::InheritedRuns => 9,
         }
     }
 

@@ -60,6 +60,7 @@ pub mod rollout;
 pub mod safeguards;
 pub mod schema;
 pub mod schema_access;
+pub mod schema_changes;
 pub mod schema_text;
 pub mod setting_name;
 pub mod settings_diff;

@@ -153,7 +153,10 @@ impl MemoryState {
                 }
             }
             // These rows only serve queries. Apply never reads them, so they are not stored here.
-            Change::ListInheritedEvent { .. } | Change::PutManagedKeys(_) | Change::DeleteManagedKeys { .. } => {}
+            Change::ListInheritedEvent { .. }
+            | Change::ListInheritedRun { .. }
+            | Change::PutManagedKeys(_)
+            | Change::DeleteManagedKeys { .. } => {}
             Change::PutSettingsRecord(record) => {
                 self.settings_records.insert((record.index, record.seq), *record);
             }

@@ -21,7 +21,7 @@ impl StoredSchema {
 
 impl SchemaBinding {
     /// The stored schemas that this binding names directly.
-    pub(crate) fn references(&self) -> Vec<SchemaReference> {
+    pub fn references(&self) -> Vec<SchemaReference> {
         match self {
             Self::Inline(text) => find_references(text),
             Self::Stored(reference) => vec![reference.clone()],
@@ -77,8 +77,16 @@ pub fn readable_bindings(
     namespaces: &BTreeMap<NamespacePath, Arc<ConfigNamespace>>,
     is_viewer: impl Fn(&NamespacePath) -> bool,
 ) -> BTreeSet<NamespacePath> {
+    inherited_bindings(namespaces, namespaces.keys().filter(|path| is_viewer(path)))
+}
+
+/// Returns the `viewed` namespaces, and those that they inherit from.
+pub fn inherited_bindings<'p>(
+    namespaces: &BTreeMap<NamespacePath, Arc<ConfigNamespace>>,
+    viewed: impl Iterator<Item = &'p NamespacePath>,
+) -> BTreeSet<NamespacePath> {
     let mut readable = BTreeSet::new();
-    for path in namespaces.keys().filter(|path| is_viewer(path)) {
+    for path in viewed {
         let lineage = path
             .self_and_ancestor_strs()
             .filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref));

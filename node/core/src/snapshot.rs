@@ -9,6 +9,7 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 use crate::publish_request::PublishRequest;
 use crate::rollout::{HeldValues, Rollout};
+use crate::schema_changes::SchemaChanges;
 use crate::state::StateView;
 use crate::validation_error::ReadFailure;
 
@@ -22,6 +23,10 @@ pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 pub trait Snapshot: StateView<Error: ReadFailure> {
     /// A map that someone holds never changes, so caches compare the pointer.
     fn namespaces(&self) -> &Arc<NamespaceMap>;
+    /// The latest changes that have led to [`Self::namespaces`], if the snapshot keeps them.
+    fn schema_changes(&self) -> Option<&SchemaChanges> {
+        None
+    }
     /// The key's live version; `None` if the key is deleted or never existed.
     fn get_live_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, Self::Error>;
     /// The first `limit` live keys that start with `prefix`, in order.
@@ -52,6 +57,16 @@ pub trait Snapshot: StateView<Error: ReadFailure> {
     fn list_open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<PublishRequest>, Self::Error>;
     /// The IDs of the published requests that have yet to expire.
     fn list_expiring_request_ids(&self) -> Result<Vec<RequestId>, Self::Error>;
+    /// Those of [`Self::list_expiring_request_ids`] that are in `namespace` itself. A store should answer from memory.
+    fn expiring_ids_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, Self::Error> {
+        let mut ids = Vec::new();
+        for id in self.list_expiring_request_ids()? {
+            if self.request(&id)?.is_some_and(|it| it.namespace == *namespace) {
+                ids.push(id);
+            }
+        }
+        Ok(ids)
+    }
     /// The IDs of the open standby changes in `namespace`. Every write asks this, so a store should answer from memory.
     fn standby_ids(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, Self::Error> {
         let open = self.list_open_requests(namespace, usize::MAX)?.into_iter();
@@ -63,8 +78,8 @@ pub trait Snapshot: StateView<Error: ReadFailure> {
     /// The sum of [`PublishRequest::temporary_value_count`] in `namespace`. A store should answer from memory.
     fn temporary_value_count(&self, namespace: &NamespacePath) -> Result<usize, Self::Error> {
         let mut requests = self.list_open_requests(namespace, usize::MAX)?;
-        for id in self.list_expiring_request_ids()? {
-            requests.extend(self.request(&id)?.filter(|request| request.namespace == *namespace));
+        for id in self.expiring_ids_in(namespace)? {
+            requests.extend(self.request(&id)?);
         }
         Ok(requests.iter().map(PublishRequest::temporary_value_count).sum())
     }
@@ -108,8 +123,13 @@ pub fn descendant_namespaces<'m>(
     map: &'m NamespaceMap,
     path: &'m NamespacePath,
 ) -> impl Iterator<Item = (&'m NamespacePath, &'m Arc<ConfigNamespace>)> {
-    // Siblings such as "/a-b" also start with "/a", and sort between "/a" and "/a/b".
-    map.range::<NamespacePath, _>((Bound::Excluded(path), Bound::Unbounded))
-        .take_while(|(candidate, _)| candidate.as_str().starts_with(path.as_str()))
-        .filter(|(candidate, _)| candidate.is_below(path))
+    let prefix = descendant_prefix(path);
+    let later = map.range::<str, _>((Bound::Excluded(prefix.as_str()), Bound::Unbounded));
+    later.take_while(|(candidate, _)| candidate.is_below(path))
+}
+
+/// The text after which the descendants of `path` follow in order. They do not follow `path` itself, since a sibling
+/// such as `/a-b` sorts between `/a` and `/a/b`.
+pub fn descendant_prefix(path: &NamespacePath) -> String {
+    [path.as_str().trim_end_matches('/'), "/"].concat()
 }

@@ -154,6 +154,24 @@ pub trait StateView {
     fn schema_revisions(&self) -> Result<Vec<SchemaReference>, Self::Error> {
         Ok(Vec::new())
     }
+    /// Those of [`Self::schema_revisions`] that are at `path`.
+    fn schema_revisions_at(&self, path: &NamespacePath) -> Result<Vec<SchemaReference>, Self::Error> {
+        let mut revisions = self.schema_revisions()?;
+        revisions.retain(|reference| reference.path == *path);
+        Ok(revisions)
+    }
+    /// Whatever may name the stored schema at a path directly, in order. The default implementation lists everything, so
+    /// a store with an index should override it.
+    fn possible_schema_users(&self, _path: &NamespacePath) -> Result<Vec<SchemaUser>, Self::Error> {
+        let root = NamespacePath::root();
+        let namespaces = self.namespace(&root)?.into_iter().chain(self.namespaces_below(&root)?);
+        let mut users: Vec<_> = namespaces.map(|it| SchemaUser::Namespace(it.path.clone())).collect();
+        for id in self.open_requests()? {
+            users.extend(self.request(&id)?.map(|it| SchemaUser::Request(it.namespace, id)));
+        }
+        users.extend(self.schema_revisions()?.into_iter().map(SchemaUser::Schema));
+        Ok(users)
+    }
     /// The last revision that was stored at `path`, even if it is deleted; 0 before the first.
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, Self::Error>;
@@ -174,6 +192,15 @@ pub trait StateView {
     fn event_settings(&self, _index: u64, _seq: u32) -> Result<Option<SettingsRecord>, Self::Error> {
         Ok(None)
     }
+}
+
+/// Something that can bind a stored schema, or refer to it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SchemaUser {
+    Namespace(NamespacePath),
+    /// An open request for the settings of that namespace.
+    Request(NamespacePath, RequestId),
+    Schema(SchemaReference),
 }
 
 /// Content that prevents a namespace from being deleted.
@@ -316,6 +343,13 @@ pub enum Change {
         index: u64,
         /// The event's position within that log entry.
         seq: u32,
+    },
+    /// Like [`Self::ListInheritedEvent`], for the consecutive events from `first` to `last`.
+    ListInheritedRun {
+        namespace: NamespacePath,
+        index: u64,
+        first: u32,
+        last: u32,
     },
     /// Stores the keys of a `ConfigSet` under its config namespace and name.
     PutManagedKeys(Box<ManagedKeys>),

@@ -20,6 +20,7 @@ use super::documents::{self, OfflineRetriever, ROOT_URI, SchemaDocument};
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::ineffective::IneffectiveKeywords;
 use super::instrument::{COMPILE_COST_KEYWORD, CompileCounter, NoOpKeyword, SubschemaCosts};
+use super::key_reach::names_all_its_keys;
 use super::measure::regex_bytes;
 use super::metered::{MeteredJson, MeteredNode};
 use super::outline::Outline;
@@ -71,6 +72,8 @@ pub(super) struct SchemaSummary {
     pub(super) is_property_only: bool,
     /// Whether `required` is the only keyword about the whole namespace, if there is any.
     pub(super) has_independent_keys: bool,
+    /// Whether no keyword concerns a key without naming it.
+    pub(super) names_all_its_keys: bool,
     pub(super) cluster_version: u16,
     /// Whether the schema has a content keyword that can be enforced.
     pub(super) has_content: bool,
@@ -117,6 +120,27 @@ impl KeyRuleTable {
     pub(super) fn rules(&self) -> impl Iterator<Item = &KeyRules> {
         let matching = self.by_pattern.iter().map(|(_, rules)| rules);
         self.by_name.values().chain(matching).chain([&self.additional])
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        self.by_name.keys().map(String::as_str)
+    }
+
+    /// Returns a copy that lists no names but those in `kept`.
+    pub(super) fn keep_only(&self, kept: &BTreeSet<&str>) -> Self {
+        let listed = kept.iter().filter_map(|name| self.by_name.get_key_value(*name));
+        Self {
+            by_name: listed.map(|(name, rules)| (name.clone(), rules.clone())).collect(),
+            by_pattern: self.by_pattern.clone(),
+            additional: self.additional.clone(),
+            memory_bytes: self.memory_bytes,
+        }
+    }
+
+    /// Returns what all of `tables` say about exactly the name `key`.
+    pub(super) fn merged_rules(tables: &[Self], key: &str) -> KeyRules {
+        let rules = tables.iter().map(|table| table.rules_for(key));
+        rules.fold(KeyRules::default(), KeyRules::merge)
     }
 
     pub(super) fn rules_for(&self, key: &str) -> KeyRules {
@@ -308,6 +332,9 @@ impl Analysis {
             setting_scope: SettingScope::default(),
             is_property_only: !root_subschemas.iter().any(|index| relates_keys(index, &[])),
             has_independent_keys: !root_subschemas.iter().any(|index| relates_keys(index, &["required"])),
+            names_all_its_keys: root_subschemas
+                .iter()
+                .all(|index| names_all_its_keys(graph.subschemas[*index].json)),
             cluster_version: if is_version_one { 1 } else { 2 },
             has_content: reachable
                 .iter()

@@ -17,6 +17,8 @@ use super::budget::charge;
 use super::compile::{self, KeyRuleTable, SchemaSummary, SizedValidator};
 use super::error::SchemaError;
 use super::key_names::KeyNames;
+use super::key_reach::KeyReach;
+use super::secret_marks::SecretMarks;
 use super::source::SchemaSource;
 use super::validator_cache::ValidatorCache;
 
@@ -28,6 +30,9 @@ pub struct CompiledSchema {
     /// Finds a validator that is evicted but still pinned.
     pinned: Mutex<Weak<SizedValidator>>,
     document: OnceLock<Value>,
+    /// For a binding that takes names literally, and for one that knows their spellings.
+    secret_marks: [OnceLock<Option<Arc<SecretMarks>>>; 2],
+    key_reach: OnceLock<Option<Arc<KeyReach>>>,
 }
 
 enum ValidatorHandle {
@@ -74,6 +79,8 @@ impl CompiledSchema {
             validator,
             pinned: Mutex::default(),
             document: OnceLock::new(),
+            secret_marks: Default::default(),
+            key_reach: OnceLock::new(),
         }
     }
 
@@ -96,8 +103,25 @@ impl CompiledSchema {
     /// Returns the combined `x-confman-*` rules of all subschemas that apply unconditionally to exactly the name `key`.
     /// A [`SchemaSet`](crate::SchemaSet) also knows its other spellings.
     pub fn key_rules(&self, key: &str) -> KeyRules {
-        let rules = self.summary.rule_tables.iter().map(|table| table.rules_for(key));
-        rules.fold(KeyRules::default(), KeyRules::merge)
+        KeyRuleTable::merged_rules(&self.summary.rule_tables, key)
+    }
+
+    /// Returns `None` if the schema can concern any key. The result can be kept without the schema.
+    pub fn key_reach(&self) -> Option<Arc<KeyReach>> {
+        let build = || KeyReach::new(&self.summary).map(Arc::new);
+        self.key_reach.get_or_init(build).clone()
+    }
+
+    /// Returns `None` if the schema marks no key as secret.
+    pub(super) fn secret_marks(&self, bound_at: BindingVersion) -> Option<Arc<SecretMarks>> {
+        let names = self.key_names(bound_at);
+        let build = || {
+            let has_secrets = self.any_rule_matches(KeyRules::is_masked);
+            has_secrets.then(|| Arc::new(SecretMarks::new(&self.summary, names)))
+        };
+        let [literal, with_spellings] = &self.secret_marks;
+        let cell = if names.is_some() { with_spellings } else { literal };
+        cell.get_or_init(build).clone()
     }
 
     /// Returns `None` if a binding of that version takes names literally.
@@ -137,13 +161,7 @@ impl CompiledSchema {
         if self.summary.rule_tables.is_empty() {
             return KeyRules::default();
         }
-        let names = &self.summary.key_names;
-        let own = names.own_name(key);
-        let mut rules = rules_of(&own).merge(names.overlapping_secrets(&own));
-        for alias in names.aliases(&own) {
-            rules = rules.merge(rules_of(&alias));
-        }
-        rules
+        self.summary.key_names.merge_spellings(key, rules_of)
     }
 
     /// Returns the schema's name for `key`, if the key is immutable only as another spelling of that name.

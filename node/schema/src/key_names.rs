@@ -36,12 +36,14 @@ enum Shape {
 }
 
 /// A setting that a schema marks as encrypted or sensitive.
+#[derive(Clone)]
 struct Secret {
     rules: KeyRules,
     shape: Shape,
 }
 
 /// A map that may repeat a name, and that takes less memory than a tree.
+#[derive(Clone)]
 pub(super) struct SortedNames<T>(Vec<(Box<str>, T)>);
 
 impl<T> SortedNames<T> {
@@ -91,6 +93,33 @@ pub(super) struct KeyNames {
 impl KeyNames {
     pub(super) fn memory_bytes(&self) -> usize {
         self.listed.memory_bytes() + self.by_setting.memory_bytes() + self.secrets.memory_bytes() + self.pattern_bytes
+    }
+
+    pub(super) fn listed_names(&self) -> impl Iterator<Item = &str> {
+        self.listed.0.iter().map(|(name, _)| &**name)
+    }
+
+    /// Returns a copy that lists no names but those in `kept`.
+    pub(super) fn keep_only(&self, kept: &BTreeSet<&str>) -> Self {
+        let listed = self.listed.0.iter().filter(|(name, _)| kept.contains(&**name));
+        let listed = SortedNames::new(listed.cloned().collect());
+        Self {
+            by_setting: index_by_setting(&listed),
+            listed,
+            secrets: self.secrets.clone(),
+            patterns: self.patterns.clone(),
+            ..*self
+        }
+    }
+
+    /// Returns the rules of the stored `key` under all its spellings. `rules_of` has those of one exact name.
+    pub(super) fn merge_spellings(&self, key: &str, rules_of: impl Fn(&str) -> KeyRules) -> KeyRules {
+        let own = self.own_name(key);
+        let mut rules = rules_of(&own).merge(self.overlapping_secrets(&own));
+        for alias in self.aliases(&own) {
+            rules = rules.merge(rules_of(&alias));
+        }
+        rules
     }
 
     /// Returns roughly what looking up `name` costs of a validation's budget.
@@ -256,9 +285,20 @@ impl KeyNames {
 
     /// Returns a key that the schema lists both with slashes and as it is stored.
     pub(super) fn find_listed_twice(&self) -> Option<&str> {
-        let mut names = self.listed.0.iter().map(|(name, _)| &**name);
+        let mut names = self.listed_names();
         names.find(|name| name.contains(FOLDER_SEPARATOR) && self.is_listed(&to_shown(name)))
     }
+}
+
+/// Returns the positions in `listed`, by normalized name.
+fn index_by_setting(listed: &SortedNames<Shape>) -> SortedNames<usize> {
+    let mut positions = Vec::new();
+    for (position, (name, _)) in listed.0.iter().enumerate() {
+        for setting in normalize(name) {
+            positions.push((Box::<str>::from(setting.as_str()), position));
+        }
+    }
+    SortedNames::new(positions)
 }
 
 /// Consul's entry for a folder, such as `db/`, is no spelling of `db`: no client reads it as a setting.
@@ -267,7 +307,7 @@ pub(super) fn is_folder_entry(name: &str) -> bool {
 }
 
 /// Two names are the same setting if they share one of these forms.
-fn normalize(name: &str) -> Vec<SettingName> {
+pub(super) fn normalize(name: &str) -> Vec<SettingName> {
     let stored = to_stored(name);
     let mut forms = Spellings::of_name(&stored).into_normalized();
     // A name of nothing but separators would be a prefix of every setting.

@@ -17,6 +17,7 @@ use super::confman;
 use super::findings;
 use super::key_names::KeyNames;
 use super::object::{NamespaceDocument, ParsedValue, SchemaValue, ValueForm};
+use super::secret_marks::SecretMarks;
 
 /// All schemas that apply to a namespace. Values must satisfy every one of them.
 #[derive(Clone, Default)]
@@ -196,6 +197,12 @@ impl SchemaSet {
     /// True if some key is encrypted or sensitive.
     pub fn has_secrets(&self) -> bool {
         self.any_rule_matches(KeyRules::is_masked)
+    }
+
+    /// Returns the marks of each schema that has any. They can be kept without the schemas.
+    pub fn secret_marks(&self) -> Vec<Arc<SecretMarks>> {
+        let marks = self.bindings().map(|(schema, bound_at)| schema.secret_marks(bound_at));
+        marks.flatten().collect()
     }
 
     pub fn has_deprecated_keys(&self) -> bool {

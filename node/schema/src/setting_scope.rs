@@ -112,6 +112,11 @@ impl SettingScope {
         }
     }
 
+    /// Whether the schema describes `application.yml`, and so the keys that spell out its settings.
+    pub(super) fn has_shared_file(&self) -> bool {
+        !self.shared_prefixes.is_empty()
+    }
+
     /// Returns whether `key` can hold a setting that the schema describes elsewhere, or under another name.
     pub(super) fn covers(&self, names: &KeyNames, key: &str, applications: &[String]) -> bool {
         if is_spring_file(key, applications.iter().map(String::as_str)) {

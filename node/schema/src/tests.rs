@@ -8,6 +8,7 @@ mod hostile;
 mod keywords;
 mod properties;
 mod public;
+mod reach;
 mod released;
 mod rules;
 mod settings;

@@ -110,8 +110,16 @@ impl ValidatorCache {
     pub(super) fn run_exclusive<T: Send>(&self, work: impl Fn() -> T + Sync) -> T {
         let _guard = Stopwatch::pause(|| self.exclusive.lock().unwrap_or_else(PoisonError::into_inner));
         // The allocator keeps a thread's freed memory for that thread until it exits, so use a new one.
-        thread::scope(|scope| match thread::Builder::new().spawn_scoped(scope, &work) {
-            Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+        let timed_work = || {
+            let stopwatch = Stopwatch::start();
+            (work(), stopwatch.elapsed())
+        };
+        thread::scope(|scope| match thread::Builder::new().spawn_scoped(scope, timed_work) {
+            Ok(thread) => {
+                let (result, spent) = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+                Stopwatch::add_delegated(spent);
+                result
+            }
             Err(_) => work(),
         })
     }

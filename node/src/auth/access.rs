@@ -83,7 +83,9 @@ pub(crate) fn with_rules_naming<'r>(
                 && (path.is_below(&request.namespace) || (rule.machines && is_in_lineage()))
         })
     };
-    let is_named = !request.state.is_final() && view.namespaces().values().any(names_caller);
+    let naming = view.namespaces_with_rules_naming(&caller.person);
+    let mut naming = naming.filter_map(|path| view.namespaces().get(path));
+    let is_named = !request.state.is_final() && naming.any(names_caller);
     let current = is_named.then(|| request.with_current_rules(view, &lineage(view.namespaces(), &request.namespace)));
     current.and_then(Result::ok).map_or(Cow::Borrowed(request), Cow::Owned)
 }

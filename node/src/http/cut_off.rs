@@ -8,16 +8,10 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use crate::net::serve::connections::Disconnector;
+use crate::raft::freshness::is_cut_off;
 
-/// A state older than this counts as cut off. It exceeds the time of an election at the default settings.
-const MAX_STATE_AGE: Duration = Duration::from_secs(3);
 /// Spans several of the operator's renewals, so that one lost request does not return the node to the Service.
 const LEASE_DURATION: Duration = Duration::from_secs(10);
-
-/// Whether a node is cut off, given the age of its state. `None` means that it has never heard a leader.
-pub(super) fn is_cut_off(state_age: Option<Duration>) -> bool {
-    state_age.is_none_or(|age| age > MAX_STATE_AGE)
-}
 
 /// The operator's permission to stay out of the Service.
 #[derive(Default)]

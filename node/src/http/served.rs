@@ -25,7 +25,7 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 use crate::net::remote::RemoteAddress;
 use crate::readers::{Presence, TokenPod};
-use crate::validate::baseline::permanent_values;
+use crate::validate::baseline::permanent_values_of;
 
 pub(super) fn wants_live(ctx: &RequestContext) -> bool {
     ctx.headers().get(VIEW_HEADER).is_some_and(|view| view == "live")
@@ -102,16 +102,17 @@ pub(crate) struct Served {
     pub(crate) switched_at: u64,
     /// If a rollout applies to the namespace: the name of the view, and how many changes some applications lack.
     headers: Option<(&'static str, usize)>,
-    is_permanent: bool,
+    /// The namespace whose view is read without temporary changes, if any.
+    permanent_in: Option<NamespacePath>,
     /// True if the caller is not selected, and the stage is waiting to select a pod that has yet to start.
     has_open_place: bool,
 }
 
 impl Served {
-    /// The published values without temporary changes.
-    pub(crate) fn permanent() -> Self {
+    /// The published values that `namespace` has or inherits, without temporary changes.
+    pub(crate) fn permanent(namespace: &NamespacePath) -> Self {
         Self {
-            is_permanent: true,
+            permanent_in: Some(namespace.clone()),
             ..Self::default()
         }
     }
@@ -242,7 +243,7 @@ impl Served {
 
     /// Tells this view from the others of the same revision, in a cache key.
     pub(crate) fn cache_key_part(&self) -> String {
-        if self.is_permanent {
+        if self.permanent_in.is_some() {
             return "permanent".to_owned();
         }
         let owner = self.owner.as_ref();
@@ -255,8 +256,8 @@ impl Served {
     /// Returns the keys that the caller gets at an earlier version than the live one. If `view` is newer than `self`,
     /// the caller gets running changes only from the attempt for which they were selected.
     pub(crate) fn held_values(&self, view: &SnapshotView<'_>) -> Result<Option<HeldValues>, ReadError> {
-        if self.is_permanent {
-            return permanent_values(view).map(Some);
+        if let Some(namespace) = &self.permanent_in {
+            return permanent_values_of(view, namespace).map(Some);
         }
         let rollout = self.owner.as_ref().map(|owner| view.stored_rollout(owner));
         let rollout = rollout.transpose()?.flatten().filter(|it| !it.changes.is_empty());

@@ -6,6 +6,14 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
+/// A state older than this counts as cut off. It exceeds the time of an election at the default settings.
+const MAX_STATE_AGE: Duration = Duration::from_secs(3);
+
+/// Whether a node is cut off, given the age of its state. `None` means that it has never heard a leader.
+pub(crate) fn is_cut_off(state_age: Option<Duration>) -> bool {
+    state_age.is_none_or(|age| age > MAX_STATE_AGE)
+}
+
 /// Updated by the peer server as leader messages arrive, and queried by reads.
 #[derive(Clone, Debug, Default)]
 pub struct Freshness {
@@ -65,7 +73,7 @@ impl Freshness {
 
     /// Whether a leader has confirmed the state at index `applied` within the time of an election.
     pub(super) fn is_recent(&self, applied: u64) -> bool {
-        self.age(applied).is_some_and(|age| age < Duration::from_secs(3))
+        !is_cut_off(self.age(applied))
     }
 }
 

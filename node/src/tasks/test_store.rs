@@ -1,4 +1,4 @@
-//! A real store for the tasks' unit tests, which follows the log of an in-memory cluster.
+//! A real store for unit tests, which follows the log of an in-memory cluster.
 
 use confman_store::types::{CommittedLeaderId, Entry, LogId};
 use confman_store::{EncodedProposal, Options, Store};
@@ -7,14 +7,14 @@ use openraft::EntryPayload;
 use openraft::storage::RaftStateMachine as _;
 use tempfile::TempDir;
 
-pub(super) fn temp_store() -> (TempDir, Store) {
+pub(crate) fn temp_store() -> (TempDir, Store) {
     let dir = tempfile::tempdir().expect("a directory");
     let store = confman_store::open(dir.path(), &Options::default()).expect("a store");
     (dir, store)
 }
 
 /// Applies the entries of `world` that `store` lacks.
-pub(super) async fn catch_up(store: &mut Store, world: &World) {
+pub(crate) async fn catch_up(store: &mut Store, world: &World) {
     let last = store.reader.applied_position();
     for logged in world.log.iter().filter(|logged| Some(logged.at) > last) {
         let (term, index) = (logged.at.term, logged.at.index);

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use confman_core::ids::NamespacePath;
-use confman_core::state::StateView as _;
 use confman_schema::SchemaSet;
 use confman_store::SnapshotView;
 use confman_validate::{ActiveSchemas, MarkedKeys};
@@ -55,24 +54,30 @@ impl Validator {
 
     /// Like `Gate::marked_keys`, for async workers.
     pub(crate) async fn marked_keys(&self, owner: &NamespacePath) -> MarkedKeys {
-        let loaded = match self.cached_secret_schemas(&self.state.namespaces(), owner) {
-            Some(cached) => Ok(cached),
-            None => Box::pin(self.load_secret_schemas_async(owner)).await,
-        };
-        MarkedKeys::or_all(loaded)
+        if let Some(cached) = self.state.read(|view| self.cached_marked_keys(view, owner)) {
+            return cached;
+        }
+        let loading = self.load_marks(owner, |validator, view, path| validator.marked_keys_in(view, path));
+        MarkedKeys::loaded_or_all(Box::pin(loading).await)
     }
 
-    /// Runs `secret_schemas` on a blocking thread.
-    async fn load_secret_schemas_async(&self, owner: &NamespacePath) -> Result<Arc<SchemaSet>, ValidationError> {
-        let _loading = if self.state.read(|view| view.namespaces_below(owner))?.is_empty() {
-            None
-        } else {
-            Some(self.loading_secret_schemas.lock().await)
-        };
-        if let Some(cached) = self.cached_secret_schemas(&self.state.namespaces(), owner) {
-            return Ok(cached);
+    /// Like `secrecy_revision`, for async workers. Returns `u64::MAX` if it is not known which keys are secret.
+    pub(crate) async fn secrecy_revision_async(&self, namespace: &NamespacePath) -> u64 {
+        if let Some(cached) = self.state.read(|view| self.cached_secrecy_revision(view, namespace)) {
+            return cached;
         }
-        self.load_on_blocking_thread(owner, |validator, view, path| validator.secret_schemas(view, path))
-            .await
+        let loading = self.load_marks(namespace, |validator, view, path| {
+            validator.secrecy_revision(view, path)
+        });
+        Box::pin(loading).await.unwrap_or(u64::MAX)
+    }
+
+    async fn load_marks<T: Send + 'static>(
+        &self,
+        namespace: &NamespacePath,
+        load: fn(&Self, &SnapshotView<'_>, &NamespacePath) -> Result<T, ValidationError>,
+    ) -> Result<T, ValidationError> {
+        let _permit = self.loading_marks.acquire().await;
+        self.load_on_blocking_thread(namespace, load).await
     }
 }

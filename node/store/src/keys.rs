@@ -61,7 +61,7 @@
 //! | `state` | 47 | path, 00, name of a `ConfigSet` | `ManagedKeys` |
 //! | `history` | 20 | path, 00, key, 00, number u64 | `Version` |
 //! | `audit` | 30 | index u64, seq u32 | `AuditEvent` |
-//! | `audit` | 31 | subtree, 00, index u64, seq u32 | index: audit events of a subtree, by time |
+//! | `audit` | 31 | subtree, 00, index u64, seq u32 | index: audit events of a subtree, by time; for a run of events, the last seq u32 |
 //! | `audit` | 32 | index u64, seq u32 | `SettingsRecord` of that audit event |
 //! | `audit` | 33 | index u64, seq u32 | index: audit events with `change.undoes` |
 //!

@@ -13,7 +13,6 @@
 //! `generation`, `codec`, `model`.
 
 mod apply_observer;
-mod backlog_index;
 pub mod backup;
 pub mod codec;
 #[doc(hidden)]
@@ -24,9 +23,11 @@ mod durable;
 mod fault;
 mod generation;
 mod identity;
+mod indexes;
 pub mod keys;
 mod log_store;
 mod model;
+mod namespaces;
 mod open;
 mod options;
 mod purge;
@@ -67,6 +68,6 @@ pub use state_machine::{ReplayError, StateMachine};
 pub use stats::StoreStats;
 pub use view::rows::View;
 pub use view::{
-    AuditPosition, AuditRange, FilterAction, LiveRange, Page, PageBudget, RequestRange, ScanOrder, SnapshotRows,
-    SnapshotView, StateReader,
+    AuditPosition, AuditRange, FilterAction, LiveRange, Page, PageBudget, RequestRange, RequestSources, ScanOrder,
+    SnapshotRows, SnapshotView, StateReader,
 };

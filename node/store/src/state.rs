@@ -18,14 +18,15 @@ use rocksdb::Cache;
 use tokio::sync::watch;
 
 use crate::apply_observer::ObserverSlot;
-use crate::backlog_index::BacklogIndex;
 use crate::codec::AppliedRow;
 use crate::counters::Counters;
 use crate::fault::FaultHandle;
 use crate::generation::{Generation, GenerationError, ReadError, decode_row};
 use crate::identity::DataDirLock;
+use crate::indexes::Indexes;
 use crate::keys::{self, Family};
 use crate::model::to_log_position;
+use crate::namespaces::Namespaces;
 use crate::options::Options;
 use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
 
@@ -35,20 +36,26 @@ pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 /// The state that readers see: the database, with the in-memory data and applied position that belong to it.
 pub(crate) struct VisibleState {
     pub(crate) generation: Arc<Generation>,
-    pub(crate) namespaces: Arc<NamespaceMap>,
+    pub(crate) namespaces: Namespaces,
     pub(crate) cluster: Option<Arc<ClusterRecord>>,
     /// The API keys that callers have presented, by token digest. Cached until a log entry changes an API key.
     pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
     /// No request was opened or closed after this position. Not stored, so it starts as the applied position.
     pub(crate) open_requests_changed_at: Option<LogPosition>,
-    pub(crate) backlog: Arc<BacklogIndex>,
+    pub(crate) indexes: Indexes,
     pub(crate) applied: AppliedRow,
+}
+
+impl AppliedRow {
+    /// The log index of the last applied entry; 0 before the first.
+    pub(crate) fn last_index(&self) -> u64 {
+        self.last_applied.as_ref().map_or(0, |id| to_log_position(id).index)
+    }
 }
 
 impl VisibleState {
     pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
         let applied = generation.read_applied_row()?;
-        let backlog = Arc::new(BacklogIndex::load(&generation)?);
         let mut namespaces = NamespaceMap::new();
         let mut rows = generation
             .database()
@@ -68,11 +75,11 @@ impl VisibleState {
             .get_record(Family::State, keys::CLUSTER_RECORD_KEY)?
             .map(Arc::new);
         Ok(Self {
+            indexes: Indexes::load(&generation, &namespaces)?,
             generation,
-            namespaces: Arc::new(namespaces),
+            namespaces: Namespaces::new(namespaces, applied.last_index()),
             cluster,
             api_keys: Arc::default(),
-            backlog,
             open_requests_changed_at: applied.last_applied.as_ref().map(to_log_position),
             applied,
         })

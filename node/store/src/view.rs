@@ -7,6 +7,7 @@ mod audit;
 #[cfg(test)]
 mod damage_tests;
 mod effective;
+mod indexed;
 mod listing;
 mod requests;
 pub(crate) mod rows;
@@ -35,10 +36,11 @@ use tokio::sync::watch;
 
 pub use self::audit::{AuditPosition, AuditRange, FilterAction};
 pub use self::listing::{LiveRange, Page, PageBudget, ScanOrder};
-pub use self::requests::RequestRange;
+pub use self::requests::{RequestRange, RequestSources};
 use self::rows::{RowSource, View};
 use crate::codec::AppliedRow;
 use crate::generation::{Generation, ReadError, StateRecord, decode_row};
+use crate::indexes::Indexes;
 use crate::keys::{self, Family};
 use crate::model::NodeId;
 use crate::state::{NamespaceMap, SharedState, VisibleState};
@@ -58,6 +60,8 @@ pub struct SnapshotRows<'r> {
     /// Taken lazily on the first row read, because some readers need only the in-memory namespaces.
     snapshot: OnceCell<SnapshotWithThreadMode<'r, DB>>,
     held: RefCell<Option<Arc<HeldValues>>>,
+    /// The expiring requests that are newer than the indexes in memory, with their namespaces. Loaded on first use.
+    unindexed_expiring: OnceCell<Vec<(NamespacePath, RequestId)>>,
 }
 
 /// A consistent view of the whole state. Implements `StateView`, and also lists rows in pages.
@@ -79,17 +83,21 @@ impl RowSource for LatestRows<'_> {
     }
 
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
-        self.state.namespaces.get(path).cloned()
+        self.state.namespaces.map.get(path).cloned()
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        descendant_namespaces(&self.state.namespaces, path)
+        descendant_namespaces(&self.state.namespaces.map, path)
             .map(|(_, found)| Arc::clone(found))
             .collect()
     }
 
     fn cluster(&self) -> Option<Arc<ClusterRecord>> {
         self.state.cluster.clone()
+    }
+
+    fn indexes(&self) -> &Indexes {
+        &self.state.indexes
     }
 
     fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
@@ -112,17 +120,21 @@ impl RowSource for SnapshotRows<'_> {
     }
 
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
-        self.state.namespaces.get(path).cloned()
+        self.state.namespaces.map.get(path).cloned()
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        descendant_namespaces(&self.state.namespaces, path)
+        descendant_namespaces(&self.state.namespaces.map, path)
             .map(|(_, found)| Arc::clone(found))
             .collect()
     }
 
     fn cluster(&self) -> Option<Arc<ClusterRecord>> {
         self.state.cluster.clone()
+    }
+
+    fn indexes(&self) -> &Indexes {
+        &self.state.indexes
     }
 
     fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
@@ -159,7 +171,7 @@ impl<'r> SnapshotRows<'r> {
 
 impl SnapshotView<'_> {
     pub fn namespaces(&self) -> &Arc<NamespaceMap> {
-        &self.0.state.namespaces
+        &self.0.state.namespaces.map
     }
 
     pub fn time_resets(&self) -> TimeResets {
@@ -179,12 +191,17 @@ impl SnapshotView<'_> {
     /// Returns the rollout of `path` that belongs to this view's rows. Those may be newer than [`Self::namespaces`],
     /// whose rollout would then not hold back the newest change.
     pub fn stored_rollout(&self, path: &NamespacePath) -> Result<Option<Arc<Rollout>>, ReadError> {
-        let applied: Option<AppliedRow> = self.0.get_record(Family::State, keys::APPLIED_ROW_KEY)?;
-        if applied.is_some_and(|it| it.last_applied == self.0.state.applied.last_applied) {
+        if !self.has_newer_rows()? {
             return Ok(self.0.namespace(path).and_then(|found| found.rollout.clone()));
         }
         let stored: Option<ConfigNamespace> = self.0.get_record(Family::State, &keys::namespace_key(path))?;
         Ok(stored.and_then(|found| found.rollout))
+    }
+
+    /// Whether the rows are ahead of what is in memory, as they are for a moment during each write.
+    fn has_newer_rows(&self) -> Result<bool, ReadError> {
+        let applied: Option<AppliedRow> = self.0.get_record(Family::State, keys::APPLIED_ROW_KEY)?;
+        Ok(applied.is_none_or(|it| it.last_applied != self.0.state.applied.last_applied))
     }
 
     /// Returns the position of the last entry that this view is guaranteed to contain. It may contain later ones.
@@ -219,6 +236,7 @@ impl StateReader {
             shared: &self.shared,
             snapshot: OnceCell::new(),
             held: RefCell::default(),
+            unindexed_expiring: OnceCell::new(),
             state: &state,
         };
         read(&View(rows))
@@ -339,11 +357,11 @@ impl StateReader {
 
     /// Returns all config namespaces, from memory.
     pub fn namespaces(&self) -> Arc<NamespaceMap> {
-        Arc::clone(&self.shared.visible_state().namespaces)
+        Arc::clone(&self.shared.visible_state().namespaces.map)
     }
 
     /// Returns the config namespace at `path`, from memory.
     pub fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
-        self.shared.visible_state().namespaces.get(path).cloned()
+        self.shared.visible_state().namespaces.map.get(path).cloned()
     }
 }

@@ -1,12 +1,12 @@
 //! Caches the compiled schemas that apply to each namespace. Governance changes far less often than values are read and
-//! written, so the cache is only rebuilt when the namespaces change.
+//! written, so an entry lasts until a namespace of its own lineage changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{iter_lineage, schema_lineage};
-use confman_core::snapshot::{NamespaceMap, Snapshot, lineage};
+use confman_core::snapshot::{NamespaceMap, Snapshot, iter_ancestry, lineage};
 use confman_schema::SchemaSet;
 
 use super::{ValidationError, Validator};
@@ -20,6 +20,8 @@ pub struct ActiveSchemas {
     /// The revision of each namespace that contributes a schema.
     pub(super) revisions: BTreeMap<NamespacePath, u64>,
     has_deprecations: bool,
+    /// The revisions of the namespace and all its ancestors, nearest first.
+    lineage_revisions: Vec<u64>,
 }
 
 impl ActiveSchemas {
@@ -33,11 +35,9 @@ impl ActiveSchemas {
     }
 }
 
-/// The `ActiveSchemas` of each namespace, valid only for the namespace map `as_of`.
+/// The `ActiveSchemas` of each namespace.
 #[derive(Default)]
 pub(super) struct ActiveSchemaCache {
-    /// Identifies the map without keeping outdated namespaces in memory.
-    as_of: Weak<NamespaceMap>,
     by_namespace: BTreeMap<NamespacePath, Arc<ActiveSchemas>>,
     /// The schemas that `by_namespace` keeps alive, even if the schema cache has evicted them, and their size.
     counted: BTreeSet<usize>,
@@ -55,11 +55,6 @@ impl ActiveSchemaCache {
 }
 
 impl Validator {
-    pub(super) fn clear_active_schemas(&self) {
-        let cache = &mut *self.active_schemas.write();
-        *cache = ActiveSchemaCache::new(cache.max_bytes);
-    }
-
     pub fn active_schemas<V: Snapshot>(
         &self,
         view: &V,
@@ -73,8 +68,9 @@ impl Validator {
 
     pub fn cached_schemas(&self, as_of: &Arc<NamespaceMap>, namespace: &NamespacePath) -> Option<Arc<ActiveSchemas>> {
         let cache = self.active_schemas.read();
-        let is_current = cache.as_of.as_ptr() == Arc::as_ptr(as_of);
-        is_current.then(|| cache.by_namespace.get(namespace).cloned()).flatten()
+        let cached = cache.by_namespace.get(namespace)?;
+        let current = iter_ancestry(as_of, namespace).map(|it| &it.revision);
+        current.eq(&cached.lineage_revisions).then(|| Arc::clone(cached))
     }
 
     fn load_schemas<V: Snapshot>(
@@ -88,15 +84,13 @@ impl Validator {
         let found = Arc::new(ActiveSchemas {
             revisions: revisions.collect(),
             has_deprecations: schema_set.has_deprecated_keys(),
+            lineage_revisions: lineage.iter().map(|it| it.revision).collect(),
             schema_set,
         });
         let cache = &mut *self.active_schemas.write();
         let is_full = cache.by_namespace.len() >= MAX_CACHED_NAMESPACES || cache.bytes > cache.max_bytes;
-        if cache.as_of.as_ptr() != Arc::as_ptr(view.namespaces()) || is_full {
-            *cache = ActiveSchemaCache {
-                as_of: Arc::downgrade(view.namespaces()),
-                ..ActiveSchemaCache::new(cache.max_bytes)
-            };
+        if is_full {
+            *cache = ActiveSchemaCache::new(cache.max_bytes);
         }
         cache.bytes += found.schema_set.uncounted_bytes(&mut cache.counted);
         cache.by_namespace.insert(namespace.clone(), Arc::clone(&found));

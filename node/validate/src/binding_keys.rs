@@ -6,7 +6,6 @@ use confman_core::cluster_version::Feature;
 use confman_core::effect::inheriting_descendants;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
-use confman_core::schema::KeyRules;
 use confman_core::snapshot::{Snapshot, inheritance_layers};
 use confman_core::warning::Warning;
 use confman_schema::{CompiledSchema, SchemaSet};
@@ -98,8 +97,10 @@ impl Validator {
         };
         let layers = inheritance_layers(view.namespaces(), &proposed.path);
         let mut keys = Vec::new();
-        for owner in &layers {
-            keys.extend(find_unprotected(view, &layers, owner, &marking, KeyRules::is_masked)?);
+        for owner in layers.iter().filter(|_| marking.has_secrets()) {
+            keys.extend(find_unprotected(view, &layers, owner, |key| {
+                Some(marking.key_rules(key))
+            })?);
         }
         let mut unnamed = 0;
         if is_bound {

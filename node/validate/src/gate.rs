@@ -6,9 +6,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use confman_core::causes::with_causes;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::PublishRequest;
@@ -16,7 +14,7 @@ use confman_core::schema::Violation;
 use confman_core::snapshot::Snapshot;
 use confman_schema::SchemaSet;
 
-use super::{ValidationError, Validator};
+use super::{MarkedKeys, ValidationError, Validator};
 
 /// Tells secrets from other values in one state, whichever namespace owns them.
 pub struct Gate<'a, V> {
@@ -39,7 +37,7 @@ impl<'a, V: Snapshot> Gate<'a, V> {
         if let Some(known) = by_owner.get(owner) {
             return known.clone();
         }
-        let marked = MarkedKeys::or_all(self.validator.secret_schemas(self.view, owner));
+        let marked = MarkedKeys::loaded_or_all(self.validator.marked_keys_in(self.view, owner));
         by_owner.insert(owner.clone(), marked.clone());
         marked
     }
@@ -66,34 +64,7 @@ impl<'a, V: Snapshot> Gate<'a, V> {
     }
 }
 
-/// The keys of one namespace that the current schemas mark as secret.
-#[derive(Clone)]
-pub struct MarkedKeys {
-    /// `None` stands for all keys.
-    schemas: Option<Arc<SchemaSet>>,
-}
-
 impl MarkedKeys {
-    /// Marks all keys if the schemas could not be loaded.
-    pub fn or_all<E: std::error::Error + 'static>(loaded: Result<Arc<SchemaSet>, ValidationError<E>>) -> Self {
-        if let Err(error) = &loaded
-            && !matches!(error, ValidationError::TakesLong)
-        {
-            tracing::error!(error = with_causes(error), "it is not known which keys are secret");
-        }
-        Self { schemas: loaded.ok() }
-    }
-
-    pub fn contains(&self, key: &ConfigKey) -> bool {
-        let marks = |schemas: &SchemaSet| schemas.key_rules(key.as_str()).is_masked();
-        self.schemas.as_deref().is_none_or(marks)
-    }
-
-    /// `version` must belong to the same namespace.
-    pub fn is_secret(&self, version: &Version) -> bool {
-        version.is_secret() || self.contains(&version.key)
-    }
-
     /// `request` must belong to the same namespace.
     pub fn mask_request(&self, mut request: PublishRequest) -> MaskedRequest {
         let is_secret: Vec<bool> = request.changes().map(|change| self.contains(change.key)).collect();
@@ -149,7 +120,7 @@ impl Validator {
                 continue;
             }
             for layer in layers {
-                if self.secret_schemas(view, layer)?.key_rules(&key).is_masked() {
+                if self.marked_keys_in(view, layer)?.key_rules(&key).is_masked() {
                     violation.pointer = format!("/{token}");
                     violation.message = format!("does not satisfy {}; the value is hidden", violation.keyword);
                     break;

@@ -11,7 +11,9 @@
 mod active_schemas;
 pub mod baseline;
 mod binding_keys;
+mod binding_summaries;
 pub mod changes;
+mod compat;
 mod deadline;
 mod deploys;
 mod endings;
@@ -20,6 +22,7 @@ mod gate;
 mod growth_tests;
 mod host;
 pub mod large_work;
+mod marked_keys;
 mod namespaces;
 pub mod offline;
 mod origins;
@@ -30,7 +33,6 @@ mod rollout;
 mod rule_patterns;
 mod schema_keywords;
 mod schemas;
-mod secret_schemas;
 mod served;
 mod spec;
 mod spring_overrides;
@@ -65,15 +67,16 @@ use parking_lot::RwLock;
 
 use self::active_schemas::ActiveSchemaCache;
 pub use self::active_schemas::ActiveSchemas;
-pub use self::gate::{Gate, MarkedKeys, MaskedRequest, is_withheld_from_projection};
+use self::binding_summaries::BindingSummaries;
+pub use self::gate::{Gate, MaskedRequest, is_withheld_from_projection};
 pub use self::host::{CacheLimits, Host};
+pub use self::marked_keys::MarkedKeys;
+use self::marked_keys::MarksCache;
 pub use self::namespaces::SchemaImpact;
 pub use self::plain_secrets::is_plain_text;
 use self::relations::Intent;
 pub use self::schemas::{compile_with_references, own_schema_text};
-use self::secret_schemas::SecretSchemaCache;
 use self::spec::{http_reviewer, reject_plain_secrets};
-use self::temporary::ExpiringRequests;
 use self::verdict::validates_effective_views;
 use self::violations::ValidationPurpose;
 pub use self::warnings::{
@@ -103,8 +106,8 @@ pub struct Validator {
     may_block: bool,
     limits: CacheLimits,
     active_schemas: Arc<RwLock<ActiveSchemaCache>>,
-    secret_schemas: Arc<SecretSchemaCache>,
-    expiring: Arc<RwLock<ExpiringRequests>>,
+    summaries: Arc<BindingSummaries>,
+    marks: Arc<MarksCache>,
 }
 
 impl Validator {
@@ -116,8 +119,8 @@ impl Validator {
             may_block: true,
             limits,
             active_schemas: Arc::new(RwLock::new(ActiveSchemaCache::new(limits.schema_bytes / 4))),
-            secret_schemas: Arc::default(),
-            expiring: Arc::default(),
+            summaries: Arc::default(),
+            marks: Arc::default(),
         }
     }
 

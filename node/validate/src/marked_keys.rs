@@ -1,158 +1,217 @@
-//! Finds and caches the schemas that can mark a namespace's keys as secret. Reads need them, so the cache outlives every
-//! change but that of a schema binding or of `inherit`.
+//! Finds the keys of a namespace that schemas mark as secret: its own schemas, and those of the descendants that
+//! inherit from it.
+//!
+//! Reads need the answer, so they use each binding's small [`SecretMarks`] instead of its compiled schema.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Weak};
+mod descendants;
 
-use confman_core::digest::Digest;
-use confman_core::effect::inheriting_descendants;
-use confman_core::ids::NamespacePath;
-use confman_core::namespace::{SchemaBinding, iter_lineage, schema_lineage};
-use confman_core::snapshot::{NamespaceMap, Snapshot, lineage};
-use confman_schema::SchemaSet;
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use confman_core::causes::with_causes;
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::{inheritance_chain, schema_lineage};
+use confman_core::schema::KeyRules;
+use confman_core::snapshot::{Snapshot, descendant_namespaces, iter_ancestry};
+use confman_schema::SecretMarks;
 use parking_lot::RwLock;
 
-use super::{ValidationError, Validator, own_schema_text};
+use self::descendants::{DescendantMarks, SubtreeMarks};
+use super::binding_summaries::OnMiss;
+use super::{ValidationError, Validator};
 
-/// The cache is cleared when it reaches this size.
-const MAX_CACHED_OWNERS: usize = 4_096;
+/// How many keys of each namespace are looked up ahead of the first read.
+const MAX_PRELOADED_KEYS: usize = 1_000;
 
-#[derive(Default)]
-pub(super) struct SecretSchemaCache {
-    entries: RwLock<Entries>,
+/// The keys of one namespace that the current schemas mark as secret.
+#[derive(Clone)]
+pub struct MarkedKeys {
+    /// The marks of the namespace's own and inherited schemas. `None` stands for all keys.
+    pub(super) own: Option<Vec<Arc<SecretMarks>>>,
+    pub(super) descendants: Option<Arc<DescendantMarks>>,
 }
 
-#[derive(Default)]
-struct Entries {
-    bindings: Arc<Bindings>,
-    by_owner: BTreeMap<NamespacePath, Arc<SchemaSet>>,
-    /// The schemas that `by_owner` keeps alive, and their size.
-    counted: BTreeSet<usize>,
-    bytes: usize,
-}
-
-impl Entries {
-    fn clear(&mut self) {
-        (self.by_owner, self.counted, self.bytes) = Default::default();
-    }
-}
-
-/// The schema bindings in the namespace map `as_of`.
-struct Bindings {
-    /// Identifies the map without keeping outdated namespaces in memory.
-    as_of: Weak<NamespaceMap>,
-    /// The revision of each namespace that binds a schema, and the digest of the binding.
-    digests: BTreeMap<NamespacePath, (u64, Digest)>,
-    fingerprint: Digest,
-}
-
-impl Default for Bindings {
-    fn default() -> Self {
-        Self {
-            as_of: Weak::new(),
-            digests: BTreeMap::new(),
-            fingerprint: Digest::of(&[]),
-        }
-    }
-}
-
-impl Bindings {
-    /// Hashes only the schemas of the namespaces that differ from those in `self`.
-    fn update(&self, namespaces: &Arc<NamespaceMap>) -> Self {
-        let (mut digests, mut inputs) = (BTreeMap::new(), Vec::new());
-        for (path, namespace) in namespaces.iter() {
-            let governance = &namespace.settings.governance;
-            let known = self.digests.get(path).filter(|(at, _)| *at == namespace.revision);
-            let digest = governance.schema.as_ref().map(|binding| match (known, binding) {
-                (Some((_, digest)), _) => *digest,
-                (None, SchemaBinding::Inline(text)) => Digest::of(text.as_bytes()),
-                (None, SchemaBinding::Stored(reference)) => Digest::of_canonical(reference),
-            });
-            if digest.is_some() || !governance.inherit {
-                inputs.extend(path.as_str().bytes());
-                inputs.extend([0, governance.inherit.into(), digest.is_some().into()]);
-                inputs.extend(digest.iter().flat_map(|digest| *digest.as_bytes()));
-                // The same text marks more keys once it is bound again.
-                inputs.extend(namespace.schema_bound_at.0.into_iter().flat_map(u16::to_be_bytes));
+impl MarkedKeys {
+    /// Marks all keys if their marks could not be loaded.
+    pub fn loaded_or_all<E: std::error::Error + 'static>(loaded: Result<Self, ValidationError<E>>) -> Self {
+        loaded.unwrap_or_else(|error| {
+            if !matches!(error, ValidationError::TakesLong) {
+                tracing::error!(error = with_causes(&error), "it is not known which keys are secret");
             }
-            digests.extend(digest.map(|digest| (path.clone(), (namespace.revision, digest))));
-        }
-        Self {
-            as_of: Arc::downgrade(namespaces),
-            digests,
-            fingerprint: Digest::of(&inputs),
-        }
+            Self {
+                own: None,
+                descendants: None,
+            }
+        })
     }
+
+    pub fn contains(&self, key: &ConfigKey) -> bool {
+        self.key_rules(key.as_str()).is_masked()
+    }
+
+    /// `version` must belong to the same namespace.
+    pub fn is_secret(&self, version: &Version) -> bool {
+        version.is_secret() || self.contains(&version.key)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.own.as_ref().is_some_and(Vec::is_empty) && self.descendants.as_ref().is_none_or(|it| it.is_empty())
+    }
+
+    /// Returns whether `key` is `encrypted` or `sensitive`.
+    pub(super) fn key_rules(&self, key: &str) -> KeyRules {
+        let Some(own) = &self.own else {
+            return KeyRules {
+                sensitive: true,
+                ..KeyRules::default()
+            };
+        };
+        let from_below = self.descendants.as_ref().map(|marks| marks.key_rules(key));
+        let rules = own.iter().map(|marks| marks.key_rules(key));
+        rules.fold(from_below.unwrap_or_default(), KeyRules::merge)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct MarksCache {
+    /// Has only namespaces with descendants.
+    by_owner: RwLock<HashMap<NamespacePath, Arc<DescendantMarks>>>,
+    /// The memory of the answers that `by_owner` remembers.
+    answer_bytes: Arc<AtomicUsize>,
 }
 
 impl Validator {
-    /// Changes whenever a key may have become or ceased to be secret, which the revision of its view does not tell.
-    pub fn schemas_fingerprint(&self, namespaces: &Arc<NamespaceMap>) -> Digest {
-        self.bindings(namespaces).fingerprint
-    }
-
-    fn bindings(&self, namespaces: &Arc<NamespaceMap>) -> Arc<Bindings> {
-        let known = Arc::clone(&self.secret_schemas.entries.read().bindings);
-        if known.as_of.as_ptr() == Arc::as_ptr(namespaces) {
-            return known;
-        }
-        let bindings = Arc::new(known.update(namespaces));
-        let mut entries = self.secret_schemas.entries.write();
-        if entries.bindings.fingerprint != bindings.fingerprint {
-            entries.clear();
-        }
-        entries.bindings = Arc::clone(&bindings);
-        bindings
-    }
-
-    pub fn cached_secret_schemas(
-        &self,
-        namespaces: &Arc<NamespaceMap>,
-        owner: &NamespacePath,
-    ) -> Option<Arc<SchemaSet>> {
-        let fingerprint = self.schemas_fingerprint(namespaces);
-        let entries = self.secret_schemas.entries.read();
-        let is_current = entries.bindings.fingerprint == fingerprint;
-        is_current.then(|| entries.by_owner.get(owner).cloned()).flatten()
-    }
-
-    /// Returns the schemas that mark any key, among those that apply to `owner` or to a descendant that inherits from it.
-    pub fn secret_schemas<V: Snapshot>(
+    /// Returns the marked keys of `owner`. It compiles the schemas whose marks are not known yet.
+    pub fn marked_keys_in<V: Snapshot>(
         &self,
         view: &V,
         owner: &NamespacePath,
-    ) -> Result<Arc<SchemaSet>, ValidationError<V::Error>> {
-        if let Some(cached) = self.cached_secret_schemas(view.namespaces(), owner) {
-            return Ok(cached);
-        }
-        let bindings = self.bindings(view.namespaces());
-        let (lineage, descendants) = (lineage(view.namespaces(), owner), inheriting_descendants(view, owner)?);
-        let (mut seen, mut marking) = (BTreeSet::new(), Vec::new());
-        for namespace in schema_lineage(iter_lineage(&lineage)).chain(descendants.iter().map(AsRef::as_ref)) {
-            let digest = bindings.digests.get(&namespace.path).map(|(_, digest)| *digest);
-            // Many namespaces bind the same schema.
-            if digest.is_none_or(|digest| seen.insert((digest, namespace.schema_bound_at)))
-                && let Some(text) = own_schema_text(view, namespace)?
-            {
-                let binding = (self.compile_supported(view, &text)?, namespace.schema_bound_at);
-                if SchemaSet::from_bindings([binding.clone()]).has_secrets() {
-                    marking.push(binding);
-                }
+    ) -> Result<MarkedKeys, ValidationError<V::Error>> {
+        self.find_marked_keys(view, owner, OnMiss::Load)
+    }
+
+    /// Like [`Self::marked_keys_in`], but returns `None` rather than load anything.
+    pub fn cached_marked_keys<V: Snapshot>(&self, view: &V, owner: &NamespacePath) -> Option<MarkedKeys> {
+        self.find_marked_keys(view, owner, OnMiss::GiveUp).ok()
+    }
+
+    /// Returns a number that grows whenever a key in the effective view of `path` may have become or ceased to be
+    /// secret through a descendant's schema, which the revision of that view does not tell. It covers only the keys
+    /// that were looked up, as rendering the view does.
+    pub fn secrecy_revision<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+    ) -> Result<u64, ValidationError<V::Error>> {
+        self.find_secrecy_revision(view, path, OnMiss::Load)
+    }
+
+    /// Like [`Self::secrecy_revision`], but returns `None` rather than load anything.
+    pub fn cached_secrecy_revision<V: Snapshot>(&self, view: &V, path: &NamespacePath) -> Option<u64> {
+        self.find_secrecy_revision(view, path, OnMiss::GiveUp).ok()
+    }
+
+    /// Loads the marks of the descendants of `owner` and looks up its keys, so that no read has to.
+    pub fn preload_marks<V: Snapshot>(&self, view: &V, owner: &NamespacePath) -> Result<(), ValidationError<V::Error>> {
+        let marks = self.descendant_marks(view, owner, OnMiss::Load)?;
+        if let Some(marks) = marks.filter(|marks| !marks.is_empty()) {
+            for key in view.live_keys(owner, "", MAX_PRELOADED_KEYS)? {
+                marks.key_rules(key.as_str());
             }
         }
-        let found = Arc::new(SchemaSet::from_bindings(marking));
-        let entries = &mut *self.secret_schemas.entries.write();
-        if entries.bindings.fingerprint == bindings.fingerprint {
-            // Clear only for a set that adds something, or a large one would be evicted by each of its subsets.
-            let added = found.uncounted_bytes(&mut entries.counted);
-            entries.bytes += added;
-            let is_over_budget = added > 0 && entries.bytes > self.limits.schema_bytes / 4;
-            if entries.by_owner.len() >= MAX_CACHED_OWNERS || is_over_budget {
-                entries.clear();
-                entries.bytes = found.uncounted_bytes(&mut entries.counted);
-            }
-            entries.by_owner.insert(owner.clone(), Arc::clone(&found));
+        Ok(())
+    }
+
+    fn find_secrecy_revision<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        on_miss: OnMiss,
+    ) -> Result<u64, ValidationError<V::Error>> {
+        let mut newest = 0;
+        for layer in inheritance_chain(iter_ancestry(view.namespaces(), path)) {
+            let marks = self.descendant_marks(view, &layer.path, on_miss)?;
+            newest = newest.max(marks.map_or(0, |marks| marks.revision()));
         }
-        Ok(found)
+        Ok(newest)
+    }
+
+    fn find_marked_keys<V: Snapshot>(
+        &self,
+        view: &V,
+        owner: &NamespacePath,
+        on_miss: OnMiss,
+    ) -> Result<MarkedKeys, ValidationError<V::Error>> {
+        let mut own = Vec::new();
+        for namespace in schema_lineage(iter_ancestry(view.namespaces(), owner)) {
+            own.extend(self.binding_summary(view, namespace, on_miss)?.marks);
+        }
+        Ok(MarkedKeys {
+            own: Some(own),
+            descendants: self.descendant_marks(view, owner, on_miss)?,
+        })
+    }
+
+    /// Returns the marks of the descendants of `owner`, at least as new as `view`. `None` if it has never had any.
+    fn descendant_marks<V: Snapshot>(
+        &self,
+        view: &V,
+        owner: &NamespacePath,
+        on_miss: OnMiss,
+    ) -> Result<Option<Arc<DescendantMarks>>, ValidationError<V::Error>> {
+        self.forget_answers_if_full();
+        let known = self.marks.by_owner.read().get(owner).cloned();
+        let marks = match known {
+            Some(known) => known,
+            None if descendant_namespaces(view.namespaces(), owner).next().is_none() => return Ok(None),
+            None => {
+                let create = || Arc::new(DescendantMarks::new(Arc::clone(&self.marks.answer_bytes)));
+                Arc::clone(self.marks.by_owner.write().entry(owner.clone()).or_insert_with(create))
+            }
+        };
+
+        let Some(outdated) = marks.outdated_subtrees(view, owner) else {
+            return Ok(Some(marks));
+        };
+        let mut subtrees = Vec::new();
+        for root in outdated {
+            on_miss.require_loading()?;
+            subtrees.push(self.load_subtree(view, owner, root)?);
+        }
+        marks.update(view, subtrees);
+        Ok(Some(marks))
+    }
+
+    /// Loads the marks of the namespaces at and below `root` that inherit from `owner`.
+    fn load_subtree<V: Snapshot>(
+        &self,
+        view: &V,
+        owner: &NamespacePath,
+        root: NamespacePath,
+    ) -> Result<SubtreeMarks, ValidationError<V::Error>> {
+        let namespaces = view.namespaces();
+        let inherits_from_owner = |path: &NamespacePath| {
+            let mut between = iter_ancestry(namespaces, path).take_while(|it| it.path.is_below(owner));
+            path != owner && between.all(|it| it.settings.governance.inherit)
+        };
+
+        let mut marks = Vec::new();
+        let own = namespaces.get_key_value(&root).into_iter();
+        for (path, namespace) in own.chain(descendant_namespaces(namespaces, &root)) {
+            if namespace.settings.governance.schema.is_some() && inherits_from_owner(path) {
+                let found = self.binding_summary(view, namespace, OnMiss::Load)?.marks;
+                marks.extend(found.map(|found| (path.clone(), found)));
+            }
+        }
+        Ok(SubtreeMarks { root, marks })
+    }
+
+    fn forget_answers_if_full(&self) {
+        if self.marks.answer_bytes.load(Ordering::Relaxed) > self.limits.schema_bytes / 4 {
+            self.marks.answer_bytes.store(0, Ordering::Relaxed);
+            self.marks.by_owner.write().clear();
+        }
     }
 }

@@ -10,7 +10,7 @@ use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, grants
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::Command;
 use confman_core::rollout::HeldChange;
-use confman_core::schema::{KeyRules, MAX_VIOLATIONS, Violation};
+use confman_core::schema::{MAX_VIOLATIONS, Violation};
 use confman_core::snapshot::{Snapshot, inheritance_layers, lineage};
 use confman_core::unsettled::combinations;
 use confman_core::warning::Warning;
@@ -192,13 +192,12 @@ impl Validator {
         }
         let (layers, mut exposed) = (inheritance_layers(view.namespaces(), &parent.path), Vec::new());
         for owner in &layers {
-            // Finding the schemas looks at every descendant, and an empty namespace has nothing to expose.
-            if view.live_keys(owner, "", 1)?.is_empty() {
+            let marked = self.marked_keys_in(view, owner)?;
+            if marked.is_empty() {
                 continue;
             }
-            let schemas = self.secret_schemas(view, owner)?;
-            self.defer_if(!schemas.is_empty())?;
-            let keys = plain_secrets::find_unprotected(view, &layers, owner, &schemas, KeyRules::is_masked)?;
+            self.defer_if(true)?;
+            let keys = plain_secrets::find_unprotected(view, &layers, owner, |key| Some(marked.key_rules(key)))?;
             exposed.extend(keys.into_iter().map(|key| (owner, key)));
         }
         if let Some((owner, key)) = exposed.first()

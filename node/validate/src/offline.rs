@@ -302,10 +302,6 @@ impl Cluster {
 
     fn commit(&mut self, transition: Transition) -> Result<Outcome, Rejection> {
         let Transition { result, changes } = transition;
-        if changes.iter().any(|change| matches!(change, Change::PutNamespace(_))) {
-            // The state would have to copy its map of namespaces while the cache shares it.
-            self.validator.clear_active_schemas();
-        }
         self.state.commit(changes);
         self.host.advance();
         result

@@ -53,22 +53,17 @@ impl PlainSecret {
     }
 }
 
-/// Finds the keys that `owner` contributes to the view over `layers` whose rules match `filter`, but whose values are
-/// stored without the protection that those rules require.
+/// Finds the keys that `owner` contributes to the view over `layers` whose values are stored without the protection
+/// that their rules require. Keys for which `rules_of` returns `None` are skipped.
 pub(super) fn find_unprotected<V: Snapshot>(
     state: &V,
     layers: &[NamespacePath],
     owner: &NamespacePath,
-    schema_set: &SchemaSet,
-    filter: fn(&KeyRules) -> bool,
+    rules_of: impl Fn(&str) -> Option<KeyRules>,
 ) -> Result<Vec<ConfigKey>, V::Error> {
     let mut found = Vec::new();
-    if !schema_set.has_secrets() {
-        return Ok(found);
-    }
     for key in state.live_keys(owner, "", super::MAX_KEYS)? {
-        let rules = schema_set.key_rules(key.as_str());
-        if filter(&rules)
+        if let Some(rules) = rules_of(key.as_str()).filter(KeyRules::is_masked)
             && let Some(effective) = state.effective_version(layers, &key)?
             && effective.namespace == *owner
             && effective.value.is_some_and(|value| !rules.is_protected(&value))
@@ -86,8 +81,9 @@ pub(super) fn find<V: Snapshot>(
     schema_set: &SchemaSet,
 ) -> Result<Vec<PlainSecret>, V::Error> {
     let mut found = Vec::new();
-    for owner in layers {
-        let keys = find_unprotected(state, layers, owner, schema_set, |rules| rules.encrypted)?;
+    let encrypted_only = |key: &str| Some(schema_set.key_rules(key)).filter(|rules| rules.encrypted);
+    for owner in layers.iter().filter(|_| schema_set.has_secrets()) {
+        let keys = find_unprotected(state, layers, owner, encrypted_only)?;
         found.extend(keys.into_iter().map(|key| (owner.clone(), key)));
     }
     let described = found.into_iter().take(Warning::MAX_LISTED).map(|(owner, key)| {

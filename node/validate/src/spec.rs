@@ -158,7 +158,7 @@ fn keys_beneath_temporary_values<'k, V: Snapshot>(
     values: &[(&'k ConfigKey, Option<&ConfigValue>)],
 ) -> Result<Vec<&'k ConfigKey>, V::Error> {
     let mut keys = Vec::new();
-    if values.is_empty() || view.list_expiring_request_ids()?.is_empty() {
+    if values.is_empty() || view.expiring_ids_in(namespace)?.is_empty() {
         return Ok(keys);
     }
     let mut history = History::new(view);

@@ -14,6 +14,7 @@ use confman_core::snapshot::Snapshot;
 use confman_formats::spring::{file_stem, is_named_after};
 use confman_schema::{CompiledSchema, SchemaSet};
 
+use super::binding_summaries::OnMiss;
 use super::{ValidationError, Validator, own_schema_text};
 
 /// A borrowed schema binding, usable as a map key without hashing its text.
@@ -46,9 +47,14 @@ impl<'e> ViewSchemas<'e> {
         };
         let mut compiled = Vec::<(Arc<CompiledSchema>, BindingVersion)>::new();
         let (mut by_binding, mut by_owner, mut by_members) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let mut bystanders = Bystanders::default();
         for view in effect.views() {
             let mut members = Vec::new();
+            let is_bystander = bystanders.includes(validator, state, effect, view)?;
             for owner in view.schema_owners() {
+                if is_bystander && owner.path.is_below(effect.own_view().path()) {
+                    continue;
+                }
                 if let Some(index) = by_owner.get(&owner.path) {
                     members.push(*index);
                     continue;
@@ -86,6 +92,9 @@ impl<'e> ViewSchemas<'e> {
             });
             schemas.set_by_view.push((view, set));
         }
+        let unlisted = bystanders.cross_key_owners.into_iter();
+        let unlisted = unlisted.filter(|owner| !by_owner.contains_key(owner));
+        schemas.cross_key_owners.extend(unlisted);
         Ok(schemas)
     }
 
@@ -116,6 +125,44 @@ impl<'e> ViewSchemas<'e> {
             }
             (key, rules)
         })
+    }
+}
+
+/// Finds the views whose schemas below the edited namespace have nothing to say about the edited keys. Those schemas
+/// need not be compiled.
+#[derive(Default)]
+struct Bystanders<'e> {
+    is_unconcerned: BTreeMap<&'e NamespacePath, bool>,
+    /// The unconcerned namespaces whose schema has constraints across keys.
+    cross_key_owners: Vec<&'e NamespacePath>,
+}
+
+impl<'e> Bystanders<'e> {
+    fn includes<V: Snapshot>(
+        &mut self,
+        validator: &Validator,
+        state: &V,
+        effect: &Effect,
+        view: &'e ViewEffect,
+    ) -> Result<bool, ValidationError<V::Error>> {
+        if effect.is_governance() {
+            return Ok(false);
+        }
+        let edited = effect.own_view();
+        for owner in view.schema_owners().filter(|owner| owner.path.is_below(edited.path())) {
+            if !self.is_unconcerned.contains_key(&owner.path) {
+                let reach = validator.binding_summary(state, owner, OnMiss::Load)?.reach;
+                let reach = reach.filter(|reach| !edited.keys().any(|it| reach.may_concern(it.key().as_str())));
+                if reach.as_ref().is_some_and(|reach| !reach.is_property_only()) {
+                    self.cross_key_owners.push(&owner.path);
+                }
+                self.is_unconcerned.insert(&owner.path, reach.is_some());
+            }
+            if self.is_unconcerned.get(&owner.path) != Some(&true) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 }
 

@@ -22,7 +22,7 @@ use super::StateUpdate;
 use super::caller::Caller;
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
-/// Maximum rows that one log entry adds to the audit views of descendants. If a change set would exceed this, each view
+/// Maximum events that one log entry adds to the audit views of descendants. If a change set would exceed this, each view
 /// lists the events of only its first keys.
 const MAX_INHERITED_EVENTS: usize = 50_000;
 
@@ -33,6 +33,8 @@ pub(crate) struct Journal {
     trace_id: Option<String>,
     audit_head: AuditHead,
     next_seq: u32,
+    /// Whether the cluster version has [`Feature::InheritedRuns`].
+    lists_runs: bool,
     changes: Vec<Change>,
     /// Health records of the notified webhook targets. Written once at the end, since an entry may notify a target
     /// several times.
@@ -169,6 +171,7 @@ impl Journal {
             trace_id: context.trace_id.clone(),
             audit_head: context.audit_head.clone(),
             next_seq: 0,
+            lists_runs: context.has(Feature::InheritedRuns),
             changes: Vec::new(),
             target_health: BTreeMap::new(),
         }
@@ -305,13 +308,25 @@ impl Journal {
                 // may affect only another spelling of its key. List the governance event itself.
                 listed.extend(events.values().next());
             }
-            rows.extend(listed.into_iter().map(|seq| Change::ListInheritedEvent {
-                namespace: view.path().clone(),
-                index: self.position.index,
-                seq,
-            }));
+            let runs = listed.chunk_by(|seq, next| self.lists_runs && seq + 1 == *next);
+            rows.extend(runs.filter_map(|run| self.list_inherited(view.path(), run)));
         }
         self.changes.extend(rows);
+    }
+
+    /// Returns the row that lists a `run` of consecutive events in the audit view of `namespace`.
+    fn list_inherited(&self, namespace: &NamespacePath, run: &[u32]) -> Option<Change> {
+        let (namespace, index) = (namespace.clone(), self.position.index);
+        match *run {
+            [] => None,
+            [seq] => Some(Change::ListInheritedEvent { namespace, index, seq }),
+            [first, .., last] => Some(Change::ListInheritedRun {
+                namespace,
+                index,
+                first,
+                last,
+            }),
+        }
     }
 
     pub(crate) fn finish(self, outcome: Outcome) -> StateUpdate {

@@ -7,7 +7,7 @@ use confman_core::schema::{KeyRules, MAX_COMPILED_PATTERN_BYTES};
 use confman_core::setting_name::{FOLDER_SEPARATOR, to_shown};
 use serde_json::Value;
 
-use super::{KeyNames, NamePatterns, Secret, Shape, SortedNames, is_match, normalize};
+use super::{KeyNames, NamePatterns, Secret, Shape, SortedNames, index_by_setting, is_match, normalize};
 use crate::analysis::unconditional_targets;
 use crate::budget::{Budget, charge};
 use crate::measure::{regex_bytes, regex_steps_per_char};
@@ -55,20 +55,13 @@ impl KeyNames {
                 patterns.insert(text.to_owned(), Arc::new(compiled));
             }
         }
-        let mut listed = Vec::new();
-        let mut by_setting = Vec::new();
-        // The names are sorted already, so they keep these positions.
-        for (position, (name, listing)) in mentions.names.iter().enumerate() {
-            listed.push((Box::<str>::from(*name), listing.shape));
-            for setting in normalize(name) {
-                by_setting.push((Box::<str>::from(setting.as_str()), position));
-            }
-        }
+        let listings = mentions.names.iter();
+        let listed = SortedNames::new(listings.map(|(name, it)| (Box::from(*name), it.shape)).collect());
         let steps = patterns.keys().map(|text| regex_steps_per_char(text));
         let pattern_steps_per_byte = steps.fold(0, u64::saturating_add);
         Self {
-            listed: SortedNames::new(listed),
-            by_setting: SortedNames::new(by_setting),
+            by_setting: index_by_setting(&listed),
+            listed,
             secrets: mentions.secrets(),
             patterns,
             pattern_steps_per_byte,

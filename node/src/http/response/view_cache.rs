@@ -37,8 +37,8 @@ pub(crate) struct ViewKey {
     pub(crate) cursor_inputs: Option<(String, u16)>,
     /// A digest of the keys that decrypt secret values.
     pub(crate) sealing_keys_digest: Option<Digest>,
-    /// Identifies the schemas that make values secret, which include those outside the view's lineage.
-    pub(crate) schemas_fingerprint: Digest,
+    /// Changes when a schema outside the view's lineage makes one of its keys secret, or ceases to.
+    pub(crate) secrecy_revision: u64,
     pub(crate) accepts_gzip: bool,
 }
 
@@ -247,7 +247,7 @@ mod tests {
             inputs: Digest::of(&number.to_be_bytes()),
             cursor_inputs: None,
             sealing_keys_digest: None,
-            schemas_fingerprint: Digest::of(b""),
+            secrecy_revision: 0,
             accepts_gzip: false,
         }
     }

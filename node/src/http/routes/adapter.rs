@@ -59,15 +59,17 @@ pub(super) fn authorize(ctx: &RequestContext, namespaces: &Namespaces, path: &Na
     Err(Problem::new(ProblemType::Forbidden, detail))
 }
 
-/// Returns a cached response, or awaits `render`. `inputs` must name everything that the response depends on besides the
-/// request's path, with revisions that were read before `render` starts.
+/// Returns a cached response with values of `namespaces`, or awaits `render`. `inputs` must name everything that the
+/// response depends on besides the request's path, with revisions that were read before `render` starts.
 pub(super) async fn cached(
     app: &App,
     ctx: &RequestContext,
+    namespaces: &[&NamespacePath],
     inputs: &str,
     render: impl Future<Output = Result<RenderedView, Problem>>,
 ) -> Result<RenderedView, Problem> {
-    let key = app.view_key(Digest::of([ctx.path(), inputs].join(" ").as_bytes()));
+    let inputs = Digest::of([ctx.path(), inputs].join(" ").as_bytes());
+    let key = app.view_key(inputs, namespaces).await;
     app.cached_view(ctx, &key, render).await
 }
 

@@ -8,6 +8,7 @@ mod shadowed;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::ops::Bound;
 
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
@@ -15,6 +16,7 @@ use confman_api::spring::{child_path, parse_root};
 use confman_api::{cursor, limits, target};
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::snapshot::descendant_namespaces;
 use confman_formats::dotnet::Remainder;
 use confman_store::{PageBudget, ReadError};
 use http::header::{IF_MATCH, IF_NONE_MATCH, LINK};
@@ -96,7 +98,8 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         let query = key.is_none().then(|| query.to_owned());
         run_blocking(move || render(page, query.as_deref(), changed, &secrets)).await?
     };
-    let rendered = adapter::cached(app, ctx, &inputs, render).await?;
+    let namespaces: Vec<_> = labels.values().collect();
+    let rendered = adapter::cached(app, ctx, &namespaces, &inputs, render).await?;
     // A conditional request only asks whether to reload.
     if let Some(expected) = first_page_change.filter(|_| !ctx.headers().contains_key(IF_NONE_MATCH)) {
         check_unchanged(app, ctx, &labels, expected, rendered.revision).await?;
@@ -133,10 +136,10 @@ fn resolve_labels(
         let name = pattern.text.trim_start_matches('\0');
         if pattern.is_prefix {
             let (parent, prefix) = (child_path(root, ""), child_path(root, name));
-            let matching = namespaces
-                .keys()
-                .filter(|path| path.as_str().starts_with(&prefix) || (name.is_empty() && *path == root));
-            for path in matching {
+            let later = namespaces.range::<str, _>((Bound::Included(&*prefix), Bound::Unbounded));
+            let matching = later.take_while(|(path, _)| path.as_str().starts_with(&prefix));
+            let own = namespaces.get_key_value(root).filter(|_| name.is_empty());
+            for (path, _) in own.into_iter().chain(matching) {
                 let label = path.as_str().strip_prefix(&parent).unwrap_or("");
                 if !label.contains('/') && authorize(path).is_ok() {
                     labels.insert(label.to_owned(), path.clone());
@@ -152,7 +155,7 @@ fn resolve_labels(
     if !labels.values().any(|path| namespaces.contains_key(path)) {
         authorize(root)?;
         // A root that only groups other namespaces need not exist itself.
-        if !namespaces.contains_key(root) && !namespaces.keys().any(|path| path.is_below(root)) {
+        if !namespaces.contains_key(root) && descendant_namespaces(namespaces, root).next().is_none() {
             let detail = format!("there is no namespace {root}; in the root, - is a slash and -- a hyphen");
             return Err(Problem::new(ProblemType::NotFound, detail).field("root"));
         }

@@ -171,7 +171,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     );
     // Boxed only if it runs: most reads are cached, and would copy this large future for nothing.
     let render = async { Box::pin(load_and_render(app, &query, separator, index)).await };
-    let rendered = adapter::cached(app, ctx, &inputs, render).await?;
+    let rendered = adapter::cached(app, ctx, &[&query.namespace], &inputs, render).await?;
     if !query.deciders.is_empty() && KvQuery::resolve(app, ctx)?.namespace != query.namespace {
         // The folder changed hands during this read, which may have found it empty.
         return Box::pin(read(app, ctx)).await;

@@ -4,7 +4,6 @@
 pub(super) mod steps;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use confman_api::delivery::{DeliveryState, DeliveryView};
 use confman_core::access::Action;
@@ -18,6 +17,7 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::request_names::RequestNames;
 use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped, was_untested};
 use confman_core::safeguards::RolloutScope;
+use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
 use confman_core::text::is_file;
 use confman_core::unsettled::{History, Layer};
@@ -44,14 +44,7 @@ const MAX_COMPARED_KEYS: usize = 10;
 pub(super) fn relatives<'n>(namespaces: &'n Namespaces, path: &'n NamespacePath) -> Vec<&'n ConfigNamespace> {
     let mut found: Vec<_> = iter_ancestry(namespaces, path).collect();
     found.reverse();
-    for (other, namespace) in namespaces.range(path.clone()..) {
-        if !other.as_str().starts_with(path.as_str()) {
-            break;
-        }
-        if other.is_below(path) {
-            found.push(Arc::as_ref(namespace));
-        }
-    }
+    found.extend(descendant_namespaces(namespaces, path).map(|(_, namespace)| namespace.as_ref()));
     found
 }
 

@@ -85,7 +85,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
 fn select_view(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<Served, Problem> {
     if ctx.bool_parameter("permanent")? || ctx.parameter(preview::PARAMETER).is_some() {
-        return Ok(Served::permanent());
+        return Ok(Served::permanent(namespace));
     }
     Ok(Served::find(app, ctx, namespace))
 }
@@ -267,7 +267,7 @@ async fn read_view(
         cursor_inputs: (representation == ViewRepresentation::Json)
             .then(|| (cursor::query_fingerprint(ctx), state.cluster_version())),
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
-        ..app.view_key(view_inputs(app, &query)?)
+        ..app.view_key(view_inputs(app, &query)?, &[namespace]).await
     };
     let is_current = |etag: &Digest| negotiate::is_not_modified(ctx.headers(), etag);
     // Only a first page can return 304 this early; a later page must first be checked against the first page.

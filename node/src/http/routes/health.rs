@@ -1,5 +1,6 @@
 //! Liveness and readiness probes, metrics, and the `OpenAPI` document.
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
@@ -10,9 +11,9 @@ use http::{HeaderValue, Response, StatusCode};
 
 pub use crate::compat::http_routes_health::*;
 use crate::http::App;
-use crate::http::cut_off::is_cut_off;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
+use crate::raft::freshness::is_cut_off;
 use crate::raft::status::{Startup, is_lagging_on_stalled_disk, raft_not_ready_reason};
 use crate::telemetry::metrics::CONTENT_TYPE;
 
@@ -62,6 +63,9 @@ pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
         has_heard_from_leader: app.reader.state_age().is_some(),
     };
     let mut reason = raft_not_ready_reason(&app.raft, startup);
+    if reason.is_none() && !app.has_preloaded_marks.load(Ordering::Relaxed) {
+        reason = Some("this node is still reading its schemas");
+    }
     if app.reader.is_behind_since_start() {
         reason = Some("the other nodes have a leader that this node has not caught up with");
     }

@@ -33,10 +33,10 @@ use super::{admin, health, projection, publish_requests, write};
 use crate::auth::notes::{self, Relayed};
 pub use crate::compat::http_routes_internal::*;
 use crate::http::App;
-use crate::http::cut_off;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, bad_parameter, propose_problem, storage_problem};
 use crate::http::response::reply;
+use crate::raft::freshness;
 use crate::raft::propose::WriteOrigin;
 use crate::raft::status::node_status;
 use crate::tasks::backup::TakeBackupError;
@@ -47,7 +47,7 @@ const REQUESTS_PREFIX: &str = "/internal/v1/publish-requests/";
 pub async fn read_status(app: &App) -> Result<Response<Body>, Problem> {
     let cluster = app.reader.state().cluster();
     let id = cluster.map(|cluster| cluster.cluster_id.clone());
-    let is_cut_off = cut_off::is_cut_off(app.reader.state_age());
+    let is_cut_off = freshness::is_cut_off(app.reader.state_age());
     reply::json(&NodeStatus {
         is_current: !is_cut_off && health::local_not_ready_reason(app).is_none(),
         is_cut_off,

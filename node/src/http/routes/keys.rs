@@ -10,12 +10,14 @@ use confman_core::ids::NamespacePath;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, IssueApiKey, RevokeApiKey};
 use confman_core::state::StateView as _;
+use confman_store::SnapshotView;
 use http::header::{CACHE_CONTROL, LOCATION};
 use http::{HeaderValue, Response, StatusCode};
 
 use super::write;
-use crate::auth::access::{Namespaces, is_allowed};
+use crate::auth::access::is_allowed;
 use crate::auth::api_keys::{api_key_digest, generate};
+use crate::auth::subtree::Subtrees;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
@@ -93,21 +95,19 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let limit = ctx.page_limit()?;
     let after = cursor::decode(ctx)?;
     let caller = ctx.authenticated()?;
-    let governs_any = |namespaces: &Namespaces| {
-        let mut paths = namespaces.keys();
-        paths.any(|path| is_allowed(namespaces, caller, Action::Govern, path))
-    };
-    let read_point = app.wait_for_consistency(ctx, governs_any).await?;
-    let namespaces = app.reader.state().namespaces();
-    if !governs_any(&namespaces) {
+    let governs_any = || app.allows_anywhere(caller, Action::Govern, &NamespacePath::root());
+    let read_point = app.wait_for_consistency(ctx, |_| governs_any()).await?;
+    if !governs_any() {
         return Err(not_found());
     }
     let caller = caller.clone();
-    let governs =
-        move |record: &ApiKeyRecord| is_allowed(&namespaces, &caller, Action::Govern, &scope_namespace(record));
-    let page = app
-        .read_blocking(move |view| view.list_api_keys(after.as_deref(), limit, governs))
-        .await?;
+    let list_governed = move |view: &SnapshotView<'_>| {
+        let governs =
+            |record: &ApiKeyRecord| is_allowed(view.namespaces(), &caller, Action::Govern, &scope_namespace(record));
+        let subtrees = Subtrees::allowing(view, &caller, Action::Govern);
+        view.list_api_keys_in_subtrees(subtrees.roots(), after.as_deref(), limit, governs)
+    };
+    let page = app.read_blocking(list_governed).await?;
     let items = page
         .items
         .iter()

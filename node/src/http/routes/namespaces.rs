@@ -21,10 +21,10 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaReference};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
-use confman_core::schema_access::readable_bindings;
 use confman_core::schema_text::load_referenced;
 use confman_core::state::{StateView as _, StoredSchema};
 use confman_core::warning::Warning;
+use confman_store::SnapshotView;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 
@@ -32,6 +32,7 @@ use self::subresource::Subresource;
 use super::schemas;
 use super::write::{self, AcceptedWrite, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed, lineage};
+use crate::auth::subtree::{Subtrees, readable_bindings};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
@@ -59,8 +60,11 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let read_point = app.wait_for_consistency(ctx, |_| true).await?;
     let namespaces = app.reader.state().namespaces();
     let is_later = |path: &&NamespacePath| after.as_deref().is_none_or(|after| path.as_str() > after);
-    let mut readable = namespaces
-        .keys()
+    let find_subtrees = |view: &SnapshotView<'_>| Subtrees::allowing(view, actor, Action::ReadPublished);
+    let subtrees = app.reader.state().read(find_subtrees);
+    let mut readable = subtrees
+        .namespaces(&namespaces)
+        .map(|namespace| &namespace.path)
         .filter(is_later)
         .filter(|path| is_allowed(&namespaces, actor, Action::ReadPublished, path));
     let page: Vec<_> = readable.by_ref().take(limit).collect();
@@ -95,7 +99,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let is_viewer = |viewed: &NamespacePath| is_allowed(namespaces, actor, Action::ReadPublished, viewed);
         if subresource == Subresource::Schema
             && !is_viewer(&path)
-            && readable_bindings(namespaces, is_viewer).contains(&path)
+            && app
+                .reader
+                .state()
+                .read(|view| readable_bindings(view, actor))
+                .contains(&path)
         {
             return Ok(());
         }

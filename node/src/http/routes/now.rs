@@ -26,7 +26,8 @@ use super::delivery;
 use super::page_history::PageHistory;
 use super::publish_requests::actions::{ActionFinder, MAX_POLLED_REHEARSALS, offer, with_approvals};
 use super::publish_requests::list::read_inbox;
-use crate::auth::access::{Namespaces, is_allowed, lineage};
+use crate::auth::access::{is_allowed, lineage};
+use crate::auth::subtree::Subtrees;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
@@ -40,12 +41,8 @@ const MAX_KEYS: usize = 10;
 
 pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let caller = ctx.authenticated()?;
-    let reads_any = |namespaces: &Namespaces| {
-        namespaces
-            .keys()
-            .any(|path| is_allowed(namespaces, caller, Action::ReadPublished, path))
-    };
-    let read_point = app.wait_for_consistency(ctx, reads_any).await?;
+    let reads_any = || app.allows_anywhere(caller, Action::ReadPublished, &NamespacePath::root());
+    let read_point = app.wait_for_consistency(ctx, |_| reads_any()).await?;
     let finder = ActionFinder::new(app, ctx)?;
     let deploys = Box::pin(app.reporter.fetch_failed_deploys()).await;
     let found = app.read_blocking(move |view| collect(view, &finder, &deploys)).await?;
@@ -64,8 +61,10 @@ pub(in crate::http) async fn report_deploys(
 }
 
 fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDeploy]) -> Result<NowView, ReadError> {
+    let subtrees = Subtrees::allowing(view, &finder.caller, Action::ReadPublished);
     let mut collector = Collector {
         view,
+        subtrees: &subtrees,
         finder,
         names: ReadableNames::new(view, Some(&finder.caller)),
         rehearsals: BTreeMap::new(),
@@ -89,6 +88,8 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDepl
 
 struct Collector<'a, 'r> {
     view: &'a SnapshotView<'r>,
+    /// The caller may read nothing outside these.
+    subtrees: &'a Subtrees,
     finder: &'a ActionFinder,
     names: ReadableNames<'a, 'r>,
     /// The rehearsals so far, by the kind of item and the namespace that made the change. They are counted apart so that
@@ -129,7 +130,13 @@ impl Collector<'_, '_> {
     fn add_rollouts(&mut self) -> Result<(), ReadError> {
         let view = self.view;
         let mut entries = Vec::new();
-        for owner in view.namespaces().values() {
+        // An ancestor's rollout can have the changes of its descendants.
+        let ancestors = self.subtrees.ancestors();
+        let above = ancestors.iter().filter_map(|path| view.namespaces().get(path));
+        for owner in above
+            .map(AsRef::as_ref)
+            .chain(self.subtrees.namespaces(view.namespaces()))
+        {
             let Some(rollout) = owner.rollout_or_watch() else {
                 continue;
             };
@@ -150,7 +157,7 @@ impl Collector<'_, '_> {
     /// If a change is pending, its own item says that the rollout is blocked.
     fn add_idle_blocked_rollouts(&mut self) {
         let mut items = Vec::new();
-        for owner in self.view.namespaces().values() {
+        for owner in self.subtrees.namespaces(self.view.namespaces()) {
             if let Some(rollout) = owner.rollout_or_watch()
                 && let Some(cause) = &rollout.blocked
                 && delivery::is_idle(rollout)
@@ -259,7 +266,11 @@ impl Collector<'_, '_> {
     fn add_temporary_changes(&mut self) -> Result<(), ReadError> {
         let view = self.view;
         let mut items = Vec::new();
-        for id in view.list_expiring_request_ids()? {
+        let mut ids = Vec::new();
+        for root in self.subtrees.roots() {
+            ids.extend(view.expiring_ids_in_subtree(root)?);
+        }
+        for id in ids {
             if let Some(request) = view.request(&id)?
                 && request.awaits_expiry()
                 && self.may_read(&request.namespace)
@@ -329,7 +340,7 @@ impl Collector<'_, '_> {
 
     fn add_freezes(&mut self) {
         let mut items = Vec::new();
-        for namespace in self.view.namespaces().values() {
+        for namespace in self.subtrees.namespaces(self.view.namespaces()) {
             if let Some(freeze) = &namespace.settings.governance.freeze
                 && freeze.covers(now())
                 && self.may_read(&namespace.path)

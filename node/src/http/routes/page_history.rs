@@ -1,12 +1,13 @@
 //! Shares the layers of keys among the rows of one page, so that many requests for one key read its history once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use confman_core::apply::undoable_until;
 use confman_core::cluster_version::Feature;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::publish_request::PublishRequest;
+use confman_core::snapshot::Snapshot as _;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{History, Layer};
 use confman_store::{ReadError, SnapshotView};
@@ -23,7 +24,8 @@ pub(super) struct PageHistory<'a, 'v> {
     pub(super) view: &'a SnapshotView<'v>,
     pub(super) history: History<'a, SnapshotView<'v>>,
     layers: BTreeMap<(NamespacePath, ConfigKey), Rc<[Layer]>>,
-    activations: Option<BTreeMap<Switch, Vec<RequestId>>>,
+    activations: BTreeMap<Switch, Vec<RequestId>>,
+    searched_for_activations: BTreeSet<NamespacePath>,
 }
 
 impl<'a, 'v> PageHistory<'a, 'v> {
@@ -32,7 +34,8 @@ impl<'a, 'v> PageHistory<'a, 'v> {
             view,
             history: History::new(view),
             layers: BTreeMap::new(),
-            activations: None,
+            activations: BTreeMap::new(),
+            searched_for_activations: BTreeSet::new(),
         }
     }
 
@@ -73,17 +76,14 @@ impl<'a, 'v> PageHistory<'a, 'v> {
 
     /// Lists the activations that have the name of `standby`, and have not ended.
     pub(super) fn activations_of(&mut self, standby: &PublishRequest) -> Result<Vec<RequestId>, ReadError> {
-        if self.activations.is_none() {
-            let mut found = BTreeMap::<Switch, Vec<RequestId>>::new();
-            for id in self.view.list_expiring_request_ids()? {
+        if self.searched_for_activations.insert(standby.namespace.clone()) {
+            for id in self.view.expiring_ids_in(&standby.namespace)? {
                 if let Some(request) = self.view.request(&id)?.filter(|request| request.activates().is_some()) {
-                    found.entry(switch_of(&request)).or_default().push(id);
+                    self.activations.entry(switch_of(&request)).or_default().push(id);
                 }
             }
-            self.activations = Some(found);
         }
-        let ids = self.activations.as_ref().and_then(|all| all.get(&switch_of(standby)));
-        Ok(ids.cloned().unwrap_or_default())
+        Ok(self.activations.get(&switch_of(standby)).cloned().unwrap_or_default())
     }
 }
 

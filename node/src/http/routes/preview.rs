@@ -25,7 +25,7 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, reject_parameters};
 use crate::validate::Gate;
-use crate::validate::baseline::{Baseline, permanent_values};
+use crate::validate::baseline::{Baseline, permanent_values_of};
 
 pub(super) const PARAMETER: &str = "request";
 
@@ -167,7 +167,7 @@ impl Preview {
 
     /// The permanent values after the request's deletions, or after its change of `final`.
     fn stored_values(&self, view: &SnapshotView<'_>) -> Result<HeldValues, ReadError> {
-        let mut values = permanent_values(view)?;
+        let mut values = permanent_values_of(view, &self.namespace)?;
         let owner = &self.request.namespace;
         for deleted in self.request.effective_changes().filter(|change| change.value.is_none()) {
             values.set_version(owner, deleted.key.clone(), 0);
@@ -238,7 +238,7 @@ impl Preview {
     fn check_secrets(&self, gate: &Gate<'_, '_>, mut versions: Vec<Version>) -> Refusable<Vec<Version>> {
         let view = gate.view;
         let layers = inheritance_layers(view.namespaces(), &self.namespace);
-        let earlier = view.with_held_values(Some(permanent_values(view)?), || {
+        let earlier = view.with_held_values(Some(permanent_values_of(view, &self.namespace)?), || {
             let mut earlier = Vec::new();
             for version in &versions {
                 // The old values could be far larger than a page, so only their descriptions are kept.

@@ -56,18 +56,17 @@ pub(super) async fn respond<T: Serialize>(
 ) -> Result<Response<Body>, Problem> {
     let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), ctx.route.prefix()))?;
     let (limit, caller) = (ctx.page_limit()?, ctx.authenticated()?.clone());
-    let read_point = app
-        .wait_for_consistency(ctx, |all| ReadableSubtree::exists(all, &caller, &path))
-        .await?;
+    let reads_any = || app.allows_anywhere(&caller, Action::ReadPublished, &path);
+    let read_point = app.wait_for_consistency(ctx, |_| reads_any()).await?;
     // Refuse on the request's own task, where the access log learns of it.
-    if !ReadableSubtree::exists(&app.reader.state().namespaces(), &caller, &path) {
+    if !reads_any() {
         return Err(not_found());
     }
     let (validator, fingerprint) = (app.validator().clone(), query_fingerprint(ctx));
     let serialize = move |view: &SnapshotView<'_>| {
         let scan = Scan {
             started: Instant::now(),
-            subtree: ReadableSubtree::find(view.namespaces(), &caller, &path).ok_or_else(not_found)?,
+            subtree: ReadableSubtree::find(view, &caller, &path).ok_or_else(not_found)?,
             validator: &validator,
             view,
             caller,

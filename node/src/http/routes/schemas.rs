@@ -12,7 +12,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::SchemaReference;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, DeleteSchema, PutSchema};
-use confman_core::schema_access::{applied_revisions, latest_schema, readable_bindings, schema_owner};
+use confman_core::schema_access::{applied_revisions, latest_schema, schema_owner};
 use confman_core::schema_text::canonical_text;
 use confman_core::state::{StateView as _, StoredSchema};
 use confman_store::{ReadError, SnapshotView};
@@ -21,6 +21,7 @@ use http::{Response, StatusCode};
 use super::write::{self, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
+use crate::auth::subtree::{Subtrees, readable_bindings};
 pub use crate::compat::http_routes_schemas::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found, storage_problem};
@@ -58,23 +59,37 @@ impl<'a, 'v> VisibleSchemas<'a, 'v> {
         if stored.as_ref().is_none_or(|stored| self.is_viewer(stored.owner())) {
             return Ok(stored);
         }
-        if self.applied.is_none() {
-            let bindings = readable_bindings(self.view.namespaces(), |viewed| self.is_viewer(viewed));
-            self.applied = Some(applied_revisions(self.view, &bindings)?);
-        }
-        for reference in self.applied.iter().flatten().rev() {
+        let view = self.view;
+        for reference in self.applied()?.iter().rev() {
             if reference.path == *path && revision.is_none_or(|wanted| wanted == reference.revision) {
-                return self.view.schema(reference);
+                return view.schema(reference);
             }
         }
         Ok(None)
     }
 
+    fn applied(&mut self) -> Result<&BTreeSet<SchemaReference>, ReadError> {
+        let applied = match self.applied.take() {
+            Some(known) => known,
+            None => applied_revisions(self.view, &readable_bindings(self.view, self.caller))?,
+        };
+        Ok(self.applied.insert(applied))
+    }
+
     /// Returns the first `limit` schemas whose path sorts after `after`.
     fn list(&mut self, after: &str, limit: usize) -> Result<Vec<SchemaItem>, ReadError> {
-        let mut revisions = self.view.schema_revisions()?;
+        let subtrees = Subtrees::allowing(self.view, self.caller, Action::ReadPublished);
+        let mut revisions = Vec::new();
+        for root in subtrees.roots() {
+            revisions.extend(self.view.schemas_in_subtree(root));
+        }
+        if !subtrees.ancestors().is_empty() {
+            revisions.extend(self.applied()?.iter().cloned());
+        }
         revisions.retain(|reference| reference.path.as_str() > after);
+        revisions.sort();
         revisions.dedup_by(|later, earlier| later.path == earlier.path);
+
         let mut items = Vec::new();
         for reference in revisions {
             if items.len() == limit {

@@ -161,7 +161,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let bytes = large_work::value_bytes(keys.filter_map(|key| key.version.value.as_ref()));
         run_blocking(move || large_work::run(bytes, || render(target, format, contents, &secrets))).await?
     };
-    let rendered = adapter::cached(app, ctx, &inputs.join(" "), render).await?;
+    let namespaces: Vec<_> = sources.iter().map(|source| &source.namespace).collect();
+    let rendered = adapter::cached(app, ctx, &namespaces, &inputs.join(" "), render).await?;
     for (namespace, served) in &leaves {
         adapter::record_read(app, ctx, namespace, served, rendered.revision);
     }

@@ -4,12 +4,15 @@ use axum::body::Body;
 use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_api::whoami::{CredentialKind, RoleView, WhoamiView};
+use confman_core::access::Action;
 use confman_core::principal::PrincipalKind;
+use confman_store::SnapshotView;
 use http::Response;
 
 use crate::auth::access::strongest_role;
 use crate::auth::credential::Credential;
 use crate::auth::jws::Token;
+use crate::auth::subtree::Subtrees;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext};
 use crate::http::response::reply;
@@ -18,10 +21,12 @@ use crate::http::response::reply;
 pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let caller = ctx.authenticated()?;
     let namespaces = app.reader.state().namespaces();
-    let roles = namespaces.keys().filter_map(|path| {
+    let find_subtrees = |view: &SnapshotView<'_>| Subtrees::allowing(view, caller, Action::ReadPublished);
+    let subtrees = app.reader.state().read(find_subtrees);
+    let roles = subtrees.namespaces(&namespaces).filter_map(|namespace| {
         Some(RoleView {
-            namespace: path.clone(),
-            role: strongest_role(&namespaces, caller, path)?,
+            namespace: namespace.path.clone(),
+            role: strongest_role(&namespaces, caller, &namespace.path)?,
         })
     });
     let login = &caller.login.principal;

@@ -72,7 +72,10 @@ impl super::Metrics {
                 if affects_applications(event) {
                     self.inner.changes.record(&event.resource.namespace, event.time);
                 }
-            } else if let (Change::ListInheritedEvent { namespace, .. }, Some(time)) = (change, time) {
+            } else if let Change::ListInheritedEvent { namespace, .. } | Change::ListInheritedRun { namespace, .. } =
+                change
+                && let Some(time) = time
+            {
                 self.inner.changes.record(namespace, time);
             }
         }

@@ -1,8 +1,8 @@
 //! Object counts from the replicated state, limited to those that are cheap to compute.
 
 use confman_core::causes::with_causes;
-use confman_core::publish_request::{PublishRequest, RequestState, StandbyProblem};
-use confman_core::snapshot::Snapshot as _;
+use confman_core::ids::NamespacePath;
+use confman_core::publish_request::{RequestState, StandbyProblem};
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
@@ -88,16 +88,9 @@ impl StateMetrics {
 /// Counts the overdue expiries, and the standby changes that are invalid or about to lapse.
 fn count_stuck_requests(view: &SnapshotView<'_>) -> Result<[u64; 3], ReadError> {
     let now = crate::time::now();
-    let [mut overdue, mut invalid, mut lapsing] = [0_u64; 3];
-    for id in &view.list_expiring_request_ids()? {
-        let is_stuck = |it: PublishRequest| it.failure().is_some() || it.expires_at().is_some_and(|end| end < now);
-        overdue += u64::from(view.request(id)?.is_some_and(is_stuck));
-    }
-    let mut ids = Vec::new();
-    for path in view.namespaces().keys() {
-        ids.append(&mut view.standby_ids(path)?);
-    }
-    for id in &ids {
+    let overdue = view.count_overdue_expiries(now) as u64;
+    let [mut invalid, mut lapsing] = [0_u64; 2];
+    for id in &view.standby_ids_in_subtree(&NamespacePath::root()) {
         match view
             .request(id)?
             .as_ref()

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
+use confman_core::api_key::ApiKeyRecord;
 use confman_core::audit::{AuditEvent, AuditHead};
 use confman_core::cluster::ClusterRecord;
 use confman_core::entry::{ConfigEntry, Version};
@@ -14,14 +15,15 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::snapshot::descendant_namespaces;
-use confman_core::state::{Change, StateView as _};
+use confman_core::state::{Change, StateView as _, StoredSchema};
 
-use crate::backlog_index::BacklogIndex;
 use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InheritedChanges, LiveRow, NonceUse, Record, Revision};
 use crate::crash_point;
 use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges, StateRecord, read_row};
+use crate::indexes::Indexes;
 use crate::keys::{self, Family};
 use crate::model::to_log_position;
+use crate::namespaces::ChangedNamespaces;
 use crate::replica_hash::RowHash;
 use crate::state::VisibleState;
 use crate::view::rows::{RowSource, View};
@@ -33,11 +35,10 @@ pub(crate) struct Overlay {
     rows: RowChanges,
     /// Total memory of all staged writes, including overwritten ones.
     staged_bytes: usize,
-    /// The namespaces that this batch changed; `None` marks a deleted one.
-    namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
+    namespaces: ChangedNamespaces,
     inherited_changes: InheritedChanges,
     cluster: Option<Arc<ClusterRecord>>,
-    backlog: Arc<BacklogIndex>,
+    indexes: Indexes,
     changes_api_keys: bool,
     changes_open_requests: bool,
     /// The new head of the audit chain, if an event was appended. Its row is written once, at commit.
@@ -57,12 +58,12 @@ impl RowSource for Overlay {
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
         match self.namespaces.get(path) {
             Some(changed) => changed.clone(),
-            None => self.base.namespaces.get(path).cloned(),
+            None => self.base.namespaces.map.get(path).cloned(),
         }
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        let stored = descendant_namespaces(&self.base.namespaces, path);
+        let stored = descendant_namespaces(&self.base.namespaces.map, path);
         let mut staged = self
             .namespaces
             .iter()
@@ -83,6 +84,10 @@ impl RowSource for Overlay {
 
     fn cluster(&self) -> Option<Arc<ClusterRecord>> {
         self.cluster.clone()
+    }
+
+    fn indexes(&self) -> &Indexes {
+        &self.indexes
     }
 
     fn audit_head(&self) -> Result<Option<AuditHead>, ReadError> {
@@ -118,7 +123,7 @@ impl View<Overlay> {
     pub(crate) fn with_overlay(base: Arc<VisibleState>) -> Self {
         Self(Overlay {
             cluster: base.cluster.clone(),
-            backlog: Arc::clone(&base.backlog),
+            indexes: base.indexes.clone(),
             base,
             rows: RowChanges::new(),
             staged_bytes: 0,
@@ -165,12 +170,11 @@ impl View<Overlay> {
             Change::PutNamespace(namespace) => {
                 let row = Row::from_namespace(self.0.inherited_changes.encode(&namespace));
                 self.stage_row(keys::namespace_key(&namespace.path), Some(row));
-                let path = namespace.path.clone();
-                self.0.namespaces.insert(path, Some(Arc::from(namespace)));
+                self.replace_namespace(namespace.path.clone(), Some(Arc::from(namespace)));
             }
             Change::DeleteNamespace(path) => {
                 self.delete_row(keys::namespace_key(&path));
-                self.0.namespaces.insert(path, None);
+                self.replace_namespace(path, None);
             }
             Change::PutClaim {
                 kubernetes_namespace,
@@ -193,6 +197,15 @@ impl View<Overlay> {
             Change::ListInheritedEvent { namespace, index, seq } => {
                 self.put_index_row(keys::audit_subtree_index_key(&namespace, index, seq));
             }
+            Change::ListInheritedRun {
+                namespace,
+                index,
+                first,
+                last,
+            } => {
+                let row = Row::from_bytes(last.to_be_bytes().to_vec());
+                self.stage_row(keys::audit_subtree_index_key(&namespace, index, first), Some(row));
+            }
             Change::DeleteVersion { namespace, key, number } => {
                 self.delete_row(keys::version_key(&namespace, &key, number));
             }
@@ -202,20 +215,13 @@ impl View<Overlay> {
             Change::PutComment(comment) => self.put(keys::comment_key(&comment.request_id, comment.number), &*comment),
             Change::PutDraft(draft) => self.put(keys::draft_key(&draft.namespace, &draft.key), &*draft),
             Change::DeleteDraft { namespace, key } => self.delete_row(keys::draft_key(&namespace, &key)),
-            Change::DeleteSchema(reference) => self.delete_row(keys::schema_key(&reference)),
-            Change::PutSchema(schema) => {
-                let reference = &schema.reference;
-                self.put(
-                    keys::latest_schema_revision_key(&reference.path),
-                    &Revision(reference.revision),
-                );
-                self.put(keys::schema_key(reference), &*schema);
+            Change::DeleteSchema(reference) => {
+                let old = self.schema(&reference)?;
+                self.0.indexes.update_schema(old.as_ref(), None);
+                self.delete_row(keys::schema_key(&reference));
             }
-            Change::PutApiKey(key) => {
-                self.0.changes_api_keys = true;
-                self.put_index_row(keys::api_key_hash_index_key(key.hash, &key.name));
-                self.put(keys::api_key_row_key(&key.name), &*key);
-            }
+            Change::PutSchema(schema) => return self.put_schema(&schema),
+            Change::PutApiKey(key) => return self.put_api_key(&key),
             Change::PutDelivery(delivery) => self.put(keys::delivery_key(&delivery.id), &*delivery),
             Change::DeleteDelivery { id } => self.delete_row(keys::delivery_key(&id)),
             Change::PutTargetHealth(health) => {
@@ -235,6 +241,31 @@ impl View<Overlay> {
                 self.delete_row(keys::idempotency_record_key(key));
             }
         }
+        Ok(())
+    }
+
+    fn replace_namespace(&mut self, path: NamespacePath, new: Option<Arc<ConfigNamespace>>) {
+        let old = self.0.namespace(&path);
+        self.0.indexes.update_namespace(old.as_deref(), new.as_deref());
+        self.0.namespaces.insert(path, new);
+    }
+
+    fn put_schema(&mut self, schema: &StoredSchema) -> Result<(), ReadError> {
+        let reference = &schema.reference;
+        let old = self.schema(reference)?;
+        self.0.indexes.update_schema(old.as_ref(), Some(schema));
+        let latest = keys::latest_schema_revision_key(&reference.path);
+        self.put(latest, &Revision(reference.revision));
+        self.put(keys::schema_key(reference), schema);
+        Ok(())
+    }
+
+    fn put_api_key(&mut self, key: &ApiKeyRecord) -> Result<(), ReadError> {
+        let old = self.api_key(&key.name)?;
+        self.0.indexes.update_api_key(old.as_ref(), key);
+        self.0.changes_api_keys = true;
+        self.put_index_row(keys::api_key_hash_index_key(key.hash, &key.name));
+        self.put(keys::api_key_row_key(&key.name), key);
         Ok(())
     }
 
@@ -277,12 +308,10 @@ impl View<Overlay> {
         self.index_request_in_subtrees(previous_state, &request);
         if request.awaits_expiry() {
             self.put_index_row(keys::expiring_request_index_key(&request.id));
-        } else if before.is_some_and(|before| before.awaits_expiry()) {
+        } else if before.as_ref().is_some_and(PublishRequest::awaits_expiry) {
             self.delete_row(keys::expiring_request_index_key(&request.id));
         }
-        if request.is_standby() || request.terms.expires_after.is_some() {
-            Arc::make_mut(&mut self.0.backlog).update(&request);
-        }
+        self.0.indexes.update_request(before.as_ref(), &request);
         let open = keys::open_request_index_key(&request.namespace, &request.id);
         if request.state.is_final() {
             self.delete_row(open);
@@ -365,7 +394,7 @@ impl View<Overlay> {
             namespaces,
             cluster,
             rows,
-            backlog,
+            indexes,
             changes_api_keys,
             changes_open_requests,
             ..
@@ -373,23 +402,11 @@ impl View<Overlay> {
         crash_point::reach("apply-before-write");
         base.generation.write_rows(rows)?;
         crash_point::reach("apply-after-write");
-        let namespaces = if namespaces.is_empty() {
-            Arc::clone(&base.namespaces)
-        } else {
-            let mut all = (*base.namespaces).clone();
-            for (path, namespace) in namespaces {
-                match namespace {
-                    Some(namespace) => all.insert(path, namespace),
-                    None => all.remove(&path),
-                };
-            }
-            Arc::new(all)
-        };
         Ok(VisibleState {
             generation: Arc::clone(&base.generation),
-            namespaces,
+            namespaces: base.namespaces.after(namespaces, applied.last_index()),
             cluster,
-            backlog,
+            indexes,
             api_keys: if changes_api_keys {
                 Arc::default()
             } else {

@@ -1,6 +1,6 @@
 //! Reads pages of the audit log, for the whole cluster or for a namespace subtree.
 
-use std::ops::Bound;
+use std::ops::{Bound, RangeBounds as _};
 
 use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
@@ -15,6 +15,9 @@ use crate::keys::{self, Family};
 
 /// Size charged to the page budget for an event that is found through the subtree index.
 const INDEXED_EVENT_BYTES: usize = 512;
+const MISSING_EVENT: ReadError = ReadError::Missing {
+    prefix: keys::AUDIT_EVENTS_PREFIX,
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AuditPosition {
@@ -75,61 +78,41 @@ impl SnapshotView<'_> {
         range: AuditRange,
         mut filter: impl FnMut(&AuditEvent) -> FilterAction,
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
-        let is_root = path.is_root();
-        let prefix = if is_root {
-            vec![keys::AUDIT_EVENTS_PREFIX]
-        } else {
-            keys::audit_subtree_index_prefix(path)
-        };
-        let key = |at: AuditPosition| {
-            if is_root {
-                keys::audit_event_key(at.index, at.seq)
-            } else {
-                keys::audit_subtree_index_key(path, at.index, at.seq)
-            }
-        };
-        let mut scan = RangeScan::for_prefix(Family::Audit, prefix);
-        scan.order = range.order;
-        match range.from {
-            Bound::Included(at) => scan.from = key(at),
-            Bound::Excluded(at) => scan = scan.starting_after(Some(key(at))),
-            Bound::Unbounded => {}
-        }
-        match range.to {
-            Bound::Included(at) => scan.to = Some([key(at), vec![0]].concat()),
-            Bound::Excluded(at) => scan.to = Some(key(at)),
-            Bound::Unbounded => {}
-        }
+        let mut budget = PageBudget::for_items(range.walk);
         let (mut items, mut last) = (Vec::new(), None);
-        let mut budget = PageBudget {
-            items: range.walk,
-            bytes: PageBudget::DEFAULT_BYTES,
+        let mut has_more = false;
+        let mut unlimited = PageBudget {
+            items: usize::MAX,
+            bytes: PAGE_IS_FULL,
         };
-        let more = self.scan(scan, &mut budget, |row_key, bytes| {
-            let (event, length): (AuditEvent, usize) = if is_root {
-                (decode_row(row_key, bytes)?, bytes.len())
-            } else {
-                (self.load_indexed_event(row_key)?, INDEXED_EVENT_BYTES)
-            };
-            last = Some(AuditPosition {
-                index: event.position.index,
-                seq: event.seq,
-            });
-            match filter(&event) {
-                FilterAction::Keep => items.push(event),
-                FilterAction::PassOver => return Ok(0),
-                FilterAction::End => {
-                    last = None;
+        self.scan(audit_scan(path, range), &mut unlimited, |row_key, bytes| {
+            for position in listed_positions(path, row_key, bytes, range)? {
+                if budget.is_used_up() {
+                    has_more = true;
                     return Ok(PAGE_IS_FULL);
                 }
+                let (event, length): (AuditEvent, usize) = if path.is_root() {
+                    (decode_row(row_key, bytes)?, bytes.len())
+                } else {
+                    (self.load_event(position)?, INDEXED_EVENT_BYTES)
+                };
+                last = Some(position);
+                match filter(&event) {
+                    FilterAction::Keep => {
+                        items.push(event);
+                        budget.consume(if items.len() < range.limit {
+                            length
+                        } else {
+                            PAGE_IS_FULL
+                        });
+                    }
+                    FilterAction::PassOver => budget.consume(0),
+                    FilterAction::End => return Ok(PAGE_IS_FULL),
+                }
             }
-            Ok(if items.len() < range.limit {
-                length
-            } else {
-                PAGE_IS_FULL
-            })
+            Ok(0)
         })?;
-        let next = last.filter(|_| more);
+        let next = last.filter(|_| has_more);
         Ok(Page { items, next })
     }
 
@@ -137,7 +120,7 @@ impl SnapshotView<'_> {
     pub fn has_undo_beneath(&self, filter: impl Fn(&AuditEvent) -> bool) -> Result<bool, ReadError> {
         let prefix = [keys::UNDOS_BENEATH_PREFIX];
         for row_key in self.0.list_row_keys(Family::Audit, &prefix, usize::MAX)? {
-            if filter(&self.load_indexed_event(&row_key)?) {
+            if filter(&self.load_event(parse_position(&row_key)?)?) {
                 return Ok(true);
             }
         }
@@ -149,12 +132,120 @@ impl SnapshotView<'_> {
         self.event_settings(index, seq)
     }
 
-    fn load_indexed_event(&self, row_key: &[u8]) -> Result<AuditEvent, ReadError> {
-        let missing = || ReadError::Missing {
-            prefix: keys::AUDIT_EVENTS_PREFIX,
-        };
-        let (index, seq) = keys::parse_audit_position(row_key).ok_or_else(missing)?;
-        let event = self.0.get_record(Family::Audit, &keys::audit_event_key(index, seq))?;
-        event.ok_or_else(missing)
+    fn load_event(&self, position: AuditPosition) -> Result<AuditEvent, ReadError> {
+        let key = keys::audit_event_key(position.index, position.seq);
+        self.0.get_record(Family::Audit, &key)?.ok_or(MISSING_EVENT)
+    }
+}
+
+/// Selects the rows that can list an event of `range` for the subtree at `path`.
+fn audit_scan(path: &NamespacePath, range: AuditRange) -> RangeScan {
+    let key = |index: u64, seq: u32| {
+        if path.is_root() {
+            keys::audit_event_key(index, seq)
+        } else {
+            keys::audit_subtree_index_key(path, index, seq)
+        }
+    };
+    let prefix = if path.is_root() {
+        vec![keys::AUDIT_EVENTS_PREFIX]
+    } else {
+        keys::audit_subtree_index_prefix(path)
+    };
+
+    let mut scan = RangeScan::for_prefix(Family::Audit, prefix);
+    scan.order = range.order;
+    if let Bound::Included(at) | Bound::Excluded(at) = range.from {
+        // A run that reaches into the range can begin earlier in the same log entry.
+        scan.from = key(at.index, if path.is_root() { at.seq } else { 0 });
+    }
+    if let Bound::Included(at) | Bound::Excluded(at) = range.to {
+        scan.to = Some([key(at.index, at.seq), vec![0]].concat());
+    }
+    scan
+}
+
+/// Returns the events of `range` that one row of [`audit_scan`] lists, in the order of the range.
+fn listed_positions(
+    path: &NamespacePath,
+    row_key: &[u8],
+    row: &[u8],
+    range: AuditRange,
+) -> Result<Vec<AuditPosition>, ReadError> {
+    let first = parse_position(row_key)?;
+    let last = match row.try_into() {
+        Ok(last) if !path.is_root() => u32::from_be_bytes(last),
+        Ok(_) | Err(_) => first.seq,
+    };
+    let all = (first.seq..=last).map(|seq| AuditPosition { seq, ..first });
+    let mut positions: Vec<_> = all.filter(|at| (range.from, range.to).contains(at)).collect();
+    if range.order == ScanOrder::NewestFirst {
+        positions.reverse();
+    }
+    Ok(positions)
+}
+
+fn parse_position(row_key: &[u8]) -> Result<AuditPosition, ReadError> {
+    let (index, seq) = keys::parse_audit_position(row_key).ok_or(MISSING_EVENT)?;
+    Ok(AuditPosition { index, seq })
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_core::state::Change;
+    use confman_store_samples::{audit_event, path};
+
+    use super::*;
+    use crate::test_store::{temp_store, write};
+
+    #[test]
+    fn run_of_inherited_events_is_paged_like_single_ones() {
+        let (_dir, store) = temp_store();
+        let (namespace, index) = (path("/a/b"), 7);
+        let mut changes: Vec<_> = (0..6).map(|seq| audit_event("/a", index, seq)).collect();
+        changes.push(audit_event("/a/b", index, 6));
+        let mut changes: Vec<_> = changes
+            .into_iter()
+            .map(|it| Change::AppendAudit(Box::new(it)))
+            .collect();
+        changes.push(Change::ListInheritedRun {
+            namespace: namespace.clone(),
+            index,
+            first: 1,
+            last: 4,
+        });
+        write(&store, index, changes);
+
+        for (limit, walk) in [(1, 9), (2, 9), (9, 3), (9, 9)] {
+            for order in [ScanOrder::OldestFirst, ScanOrder::NewestFirst] {
+                let (from, to) = (Bound::Unbounded, Bound::Unbounded);
+                let mut range = AuditRange {
+                    from,
+                    to,
+                    order,
+                    limit,
+                    walk,
+                };
+                let mut listed = Vec::new();
+                loop {
+                    let keep_all = |_: &AuditEvent| FilterAction::Keep;
+                    let page = store
+                        .reader
+                        .read(|view| view.audit_events_with_inherited(&namespace, range, keep_all));
+                    let page = page.expect("a page");
+                    assert!(page.items.len() <= limit.min(walk));
+                    listed.extend(page.items.iter().map(|event| event.seq));
+                    match (page.next, order) {
+                        (None, _) => break,
+                        (Some(next), ScanOrder::OldestFirst) => range.from = Bound::Excluded(next),
+                        (Some(next), ScanOrder::NewestFirst) => range.to = Bound::Excluded(next),
+                    }
+                }
+                if order == ScanOrder::NewestFirst {
+                    listed.reverse();
+                }
+                assert_eq!(listed, [1, 2, 3, 4, 6], "{limit}, {walk}, {order:?}");
+            }
+        }
     }
 }

@@ -1,11 +1,13 @@
 //! Lists publish requests by state, by namespace, or by namespace subtree.
 
+use std::collections::BinaryHeap;
+
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::state::StateView as _;
 
 use super::SnapshotView;
-use super::listing::{PAGE_IS_FULL, Page, PageBudget, RangeScan};
+use super::listing::{Page, PageBudget, RangeScan};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
 use crate::view::rows::RowSource as _;
@@ -18,6 +20,26 @@ pub struct RequestRange<'a> {
     /// Start before this request, given as the log index of its submission and its ID.
     pub before: Option<&'a (u64, RequestId)>,
 }
+
+/// Where a listing looks for requests. No request may be in two of these places.
+#[derive(Clone, Copy, Debug)]
+pub struct RequestSources<'a> {
+    /// The roots of whole subtrees.
+    pub subtrees: &'a [NamespacePath],
+    /// Whether only the open requests of `subtrees` are listed.
+    pub only_open: bool,
+    /// Single namespaces, of which only the open requests are listed.
+    pub namespaces: &'a [NamespacePath],
+}
+
+/// A place in a listing: the log index of a request's submission, and its ID.
+type ListPosition = (u64, RequestId);
+
+/// How many rows of a subtree's index are read at a time.
+const INDEX_CHUNK_ROWS: usize = 32;
+
+/// A position that is yet to be listed, with its subtree if more of that subtree's rows have to be read after it.
+type Candidates<'a> = BinaryHeap<(ListPosition, Option<&'a NamespacePath>)>;
 
 impl SnapshotView<'_> {
     /// Returns a page of the requests in `state`, ordered by ID.
@@ -94,27 +116,75 @@ impl SnapshotView<'_> {
         range: RequestRange<'_>,
         limit: usize,
         budget: &mut PageBudget,
+        keep: impl FnMut(PublishRequest) -> Option<T>,
+    ) -> Result<Page<T, (u64, RequestId)>, ReadError> {
+        let sources = RequestSources {
+            subtrees: std::slice::from_ref(range.below),
+            only_open: range.only_open,
+            namespaces: &[],
+        };
+        self.list_requests(sources, range.before, limit, budget, keep)
+    }
+
+    /// Like [`Self::list_requests_in_subtree`], for the requests of all `sources` that were submitted `before` a position.
+    pub fn list_requests<T>(
+        &self,
+        sources: RequestSources<'_>,
+        before: Option<&(u64, RequestId)>,
+        limit: usize,
+        budget: &mut PageBudget,
         mut keep: impl FnMut(PublishRequest) -> Option<T>,
     ) -> Result<Page<T, (u64, RequestId)>, ReadError> {
-        let RequestRange {
-            below,
-            only_open,
-            before,
-        } = range;
-        let prefix = keys::request_subtree_index_prefix(below, only_open);
-        let id_at = prefix.len() + size_of::<u64>();
-        let end = before.map(|(submitted, id)| keys::request_subtree_index_key(below, only_open, (*submitted, id)));
-        let scan = RangeScan::for_prefix(Family::State, prefix).backwards_from(end);
+        let mut candidates = Candidates::new();
+        for root in sources.subtrees {
+            self.add_candidates(root, sources.only_open, before, &mut candidates)?;
+        }
+        for namespace in sources.namespaces {
+            let open = self.0.indexes().open_requests.get(namespace);
+            let earlier = open.filter(|position| before.is_none_or(|before| *position < before));
+            candidates.extend(earlier.map(|position| (position.clone(), None)));
+        }
+
         let (mut items, mut last) = (Vec::new(), None);
-        let more = self.scan(scan, budget, |row_key, _| {
-            let (request, bytes) = self.load_indexed_request(&row_key[id_at..])?;
-            let submitted = request.steps.first().map_or(0, |step| step.position.index);
-            last = Some((submitted, request.id.clone()));
+        while !budget.is_used_up()
+            && items.len() < limit
+            && let Some((position, continued)) = candidates.pop()
+        {
+            if let Some(root) = continued {
+                self.add_candidates(root, sources.only_open, Some(&position), &mut candidates)?;
+            }
+            let (request, bytes) = self.load_indexed_request(position.1.as_str().as_bytes())?;
+            budget.consume(bytes);
             items.extend(keep(request));
-            Ok(if items.len() == limit { PAGE_IS_FULL } else { bytes })
-        })?;
-        let next = last.filter(|_| more);
+            last = Some(position);
+        }
+        let next = last.filter(|_| !candidates.is_empty());
         Ok(Page { items, next })
+    }
+
+    /// Adds the next rows `before` a position in the index of the subtree at `root`.
+    fn add_candidates<'a>(
+        &self,
+        root: &'a NamespacePath,
+        only_open: bool,
+        before: Option<&ListPosition>,
+        candidates: &mut Candidates<'a>,
+    ) -> Result<(), ReadError> {
+        let prefix = keys::request_subtree_index_prefix(root, only_open);
+        let position_at = prefix.len();
+        let end = before.map(|(submitted, id)| keys::request_subtree_index_key(root, only_open, (*submitted, id)));
+        let scan = RangeScan::for_prefix(Family::State, prefix).backwards_from(end);
+
+        let mut positions = Vec::new();
+        let has_more = self.scan(scan, &mut PageBudget::for_items(INDEX_CHUNK_ROWS), |row_key, _| {
+            let parts = row_key[position_at..].split_first_chunk();
+            let (submitted, id) = self.require_row(parts, keys::REQUESTS_PREFIX)?;
+            positions.push((u64::from_be_bytes(*submitted), self.parse_request_id(id)?));
+            Ok(0)
+        })?;
+        candidates.extend(positions.pop().map(|oldest| (oldest, has_more.then_some(root))));
+        candidates.extend(positions.into_iter().map(|position| (position, None)));
+        Ok(())
     }
 
     /// Loads the request that an index row names, and estimates its size in bytes.

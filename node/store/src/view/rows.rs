@@ -14,11 +14,12 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SchemaReference};
 use confman_core::publish_request::PublishRequest;
 use confman_core::rollout::HeldValues;
-use confman_core::state::{Occupant, SettingsRecord, StateView, StoredSchema};
+use confman_core::state::{Occupant, SchemaUser, SettingsRecord, StateView, StoredSchema};
 use confman_core::webhook::{Delivery, TargetHealth};
 
 use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, PermanentLiveVersion, Revision};
 use crate::generation::{ReadError, StateRecord};
+use crate::indexes::Indexes;
 use crate::keys::{self, Family};
 
 /// A source of database rows and in-memory namespaces for a [`View`].
@@ -28,6 +29,7 @@ pub trait RowSource {
     /// Namespaces strictly below `path`, in path order.
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>>;
     fn cluster(&self) -> Option<Arc<ClusterRecord>>;
+    fn indexes(&self) -> &Indexes;
     /// The keys to show in an earlier state; see [`super::SnapshotView::with_held_values`].
     fn held_values(&self) -> Option<Arc<HeldValues>> {
         None
@@ -149,6 +151,13 @@ impl<R: RowSource> View<R> {
         self.require_row(ids.collect::<Option<Vec<_>>>(), keys::OPEN_REQUESTS_PREFIX)
     }
 
+    /// Returns the stored schemas whose row keys start with `prefix`.
+    fn schema_references(&self, prefix: &[u8]) -> Result<Vec<SchemaReference>, ReadError> {
+        let rows = self.0.list_row_keys(Family::State, prefix, usize::MAX)?;
+        let references = rows.iter().map(|row| keys::parse_schema_key(row));
+        self.require_row(references.collect::<Option<Vec<_>>>(), keys::SCHEMAS_PREFIX)
+    }
+
     /// Finds the first row key that starts with `prefix`, and returns the part after the prefix.
     fn first_key_suffix(&self, prefix: &[u8]) -> Result<Option<String>, ReadError> {
         let first = self.0.list_row_keys(Family::State, prefix, 1)?;
@@ -251,11 +260,15 @@ impl<R: RowSource> StateView for View<R> {
     }
 
     fn schema_revisions(&self) -> Result<Vec<SchemaReference>, ReadError> {
-        let rows = self
-            .0
-            .list_row_keys(Family::State, &[keys::SCHEMAS_PREFIX], usize::MAX)?;
-        let references = rows.iter().map(|row| keys::parse_schema_key(row));
-        self.require_row(references.collect::<Option<Vec<_>>>(), keys::SCHEMAS_PREFIX)
+        self.schema_references(&[keys::SCHEMAS_PREFIX])
+    }
+
+    fn schema_revisions_at(&self, path: &NamespacePath) -> Result<Vec<SchemaReference>, ReadError> {
+        self.schema_references(&keys::schema_revisions_prefix(path))
+    }
+
+    fn possible_schema_users(&self, path: &NamespacePath) -> Result<Vec<SchemaUser>, ReadError> {
+        Ok(self.0.indexes().possible_schema_users(path))
     }
 
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, ReadError> {
@@ -468,6 +481,10 @@ mod tests {
 
         fn cluster(&self) -> Option<Arc<ClusterRecord>> {
             self.rows.cluster()
+        }
+
+        fn indexes(&self) -> &Indexes {
+            self.rows.indexes()
         }
 
         fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {

@@ -6,6 +6,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::publish_request::PublishRequest;
 use confman_core::rollout::{HeldValues, Rollout};
+use confman_core::schema_changes::SchemaChanges;
 use confman_core::snapshot::{NamespaceMap, RolloutSnapshot, Snapshot};
 use confman_core::validation_error::ReadFailure;
 
@@ -71,12 +72,24 @@ impl Snapshot for SnapshotView<'_> {
         Self::list_expiring_request_ids(self)
     }
 
+    fn expiring_ids_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, ReadError> {
+        let mut ids = self.unindexed_expiring_ids(|path| path == namespace)?;
+        ids.extend(self.0.state.indexes.expiring_requests.get(namespace).cloned());
+        ids.sort();
+        Ok(ids)
+    }
+
+    fn schema_changes(&self) -> Option<&SchemaChanges> {
+        Some(&self.0.state.namespaces.schema_changes)
+    }
+
     fn standby_ids(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, ReadError> {
-        Ok(self.0.state.backlog.standby_ids(namespace))
+        Ok(self.0.state.indexes.standby_changes.get(namespace).cloned().collect())
     }
 
     fn temporary_value_count(&self, namespace: &NamespacePath) -> Result<usize, ReadError> {
-        Ok(self.0.state.backlog.temporary_value_count(namespace))
+        let requests = self.0.state.indexes.temporary_values.get(namespace);
+        Ok(requests.map(|(_, count)| count).sum())
     }
 }
 

@@ -17,13 +17,13 @@ use crate::harness::http::{ApiClient, HttpResponse};
 
 const WORKFLOW: &str = "/namespaces/shop:workflow";
 
-struct Shop {
+pub(super) struct Shop {
     tokens: TokenIssuer,
-    cluster: Cluster,
+    pub(super) cluster: Cluster,
 }
 
 impl Shop {
-    async fn start(workflow: Value) -> Self {
+    pub(super) async fn start(workflow: Value) -> Self {
         let tokens = TokenIssuer::new();
         let admins = ["user:corp/ada", "user:corp/bob"].map(|subject| Principal::parse(subject).expect("a subject"));
         let ready = Cluster::start(Settings::nodes(1).direct_writes()).ready(|body| {
@@ -42,7 +42,7 @@ impl Shop {
         shop
     }
 
-    fn user(&self, name: &str) -> ApiClient {
+    pub(super) fn user(&self, name: &str) -> ApiClient {
         let groups = if name == "dee" { json!(["dba"]) } else { json!([]) };
         let token = self.tokens.token(json!({"sub": name, "groups": groups}));
         self.cluster.api(0).with_token(&token)

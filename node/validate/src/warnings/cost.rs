@@ -68,7 +68,7 @@ impl Validator {
             && self
                 .cached_schemas(view.namespaces(), namespace)
                 .is_some_and(|active| !active.schema_set.checks_content())
-            && self.cached_secret_schemas(view.namespaces(), namespace).is_some()
+            && self.cached_marked_keys(view, namespace).is_some()
             && view.namespaces_below(namespace)?.is_empty()
             && !request.is_standby()
             && !may_disarm(view, namespace, change.key, change.value)?

@@ -12,6 +12,7 @@ use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::setting_name::to_stored;
+use confman_core::snapshot::descendant_prefix;
 use confman_core::state::StateView as _;
 use confman_store::{
     AuditPosition, AuditRange, FilterAction, LiveRange, PageBudget, ReadError, ScanOrder, SnapshotView,
@@ -253,11 +254,19 @@ impl KeyListQuery {
 
     fn visible_namespaces<'n>(&'n self, namespaces: &'n Namespaces) -> impl Iterator<Item = &'n NamespacePath> {
         let root = &self.namespace;
-        namespaces
-            .range(self.start.namespace.clone()..)
+        let start = &self.start.namespace;
+        let own = namespaces.get_key_value(root).filter(|_| start <= root);
+        let prefix = descendant_prefix(root);
+        let first_below = if start.as_str() > prefix.as_str() {
+            Bound::Included(start.as_str())
+        } else {
+            Bound::Excluded(prefix.as_str())
+        };
+        let later = namespaces.range::<str, _>((first_below, Bound::Unbounded));
+        let below = later.take_while(move |(path, _)| self.recursive && path.is_below(root));
+        own.into_iter()
+            .chain(below)
             .map(|(path, _)| path)
-            .take_while(move |path| self.recursive || *path == root)
-            .filter(move |path| *path == root || path.is_below(root))
             .filter(|path| is_allowed(namespaces, &self.caller, Action::ReadPublished, path))
     }
 

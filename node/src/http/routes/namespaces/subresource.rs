@@ -10,6 +10,7 @@ use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings, SettingsDocument};
+use confman_core::snapshot::descendant_namespaces;
 use confman_core::warning::Warning;
 use http::Response;
 
@@ -73,7 +74,7 @@ pub(super) fn read(
             let (namespaces, cluster) = (app.reader.state().namespaces(), app.reader.state().cluster());
             let mut view = super::namespace_view(&namespaces, namespace, cluster.as_deref());
             let caller = ctx.authenticated()?;
-            let below = namespaces.keys().filter(|path| path.is_below(&namespace.path));
+            let below = descendant_namespaces(&namespaces, &namespace.path).map(|(path, _)| path);
             let hidden = below.filter(|path| !is_allowed(&namespaces, caller, Action::ReadPublished, path));
             if let Some(effective) = &mut view.effective {
                 effective.hidden_descendants = Some(hidden.count()).filter(|count| *count > 0);

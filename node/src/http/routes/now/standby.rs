@@ -2,7 +2,6 @@
 
 use confman_api::delivery::{ActionKind, NowItem, NowKind};
 use confman_core::publish_request::{PublishRequest, StandbyProblem};
-use confman_core::snapshot::Snapshot as _;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
@@ -14,11 +13,10 @@ impl Collector<'_, '_> {
     pub(super) fn add_standby_problems(&mut self) -> Result<(), ReadError> {
         let view = self.view;
         let mut items = Vec::new();
-        for path in view.namespaces().keys() {
-            for id in view.standby_ids(path)? {
-                if self.may_read(path) {
-                    items.extend(view.request(&id)?.as_ref().and_then(problem_item));
-                }
+        for root in self.subtrees.roots() {
+            for id in view.standby_ids_in_subtree(root) {
+                let standby = view.request(&id)?.filter(|standby| self.may_read(&standby.namespace));
+                items.extend(standby.as_ref().and_then(problem_item));
             }
         }
         items.sort_by_key(|item| (item.kind, item.until));

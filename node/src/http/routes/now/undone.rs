@@ -15,13 +15,18 @@ use super::{Collector, MAX_KEYS, new_item};
 use crate::time::now;
 
 const LISTED_FOR_MILLIS: i64 = 60 * 60 * 1000;
-/// How many of the latest events are searched.
+/// How many of the latest events in the caller's subtrees are searched.
 const MAX_EVENTS: usize = 2000;
 
 impl Collector<'_, '_> {
     pub(super) fn add_automatic_undos(&mut self) -> Result<(), ReadError> {
-        let items = self.find_automatic_undos()?;
-        for mut item in self.limit(items) {
+        let (roots, mut by_entry) = (self.subtrees.roots(), BTreeMap::new());
+        for root in roots {
+            let is_complete = self.find_automatic_undos(root, MAX_EVENTS.div_ceil(roots.len()), &mut by_entry)?;
+            self.found.truncated |= !is_complete;
+        }
+
+        for mut item in self.limit(by_entry.into_values().rev().collect()) {
             if let Some(id) = &item.request
                 && let Some(request) = self.view.request(id)?
             {
@@ -33,24 +38,30 @@ impl Collector<'_, '_> {
         Ok(())
     }
 
-    /// Returns one item for each log entry, newest first.
-    fn find_automatic_undos(&self) -> Result<Vec<NowItem>, ReadError> {
+    /// Adds one item for each log entry to `items`. Returns false if `root` has more recent events than `max_events`.
+    fn find_automatic_undos(
+        &self,
+        root: &NamespacePath,
+        max_events: usize,
+        items: &mut BTreeMap<u64, NowItem>,
+    ) -> Result<bool, ReadError> {
         let range = AuditRange {
             from: Bound::Unbounded,
             to: Bound::Unbounded,
             order: ScanOrder::NewestFirst,
             limit: 1,
-            walk: MAX_EVENTS,
+            walk: max_events,
         };
         let oldest = now().as_millis() - LISTED_FOR_MILLIS;
         let resets = self.view.time_resets();
-        let mut items = BTreeMap::new();
-        self.view.audit_in_subtree(&NamespacePath::root(), range, |event| {
+        // The events that `root` inherits are not listed, but an old one ends the search too.
+        let page = self.view.audit_events_with_inherited(root, range, |event| {
             if resets.corrected(event.position.index, event.time).as_millis() < oldest {
                 return FilterAction::End;
             }
             if event.action == AuditAction::ConfigRolledBack
                 && event.actor.principal == Principal::operator()
+                && !root.is_below(&event.resource.namespace)
                 && self.may_read(&event.resource.namespace)
                 && let Some(key) = &event.resource.key
             {
@@ -60,7 +71,7 @@ impl Collector<'_, '_> {
             }
             FilterAction::PassOver
         })?;
-        Ok(items.into_values().rev().collect())
+        Ok(page.next.is_none())
     }
 }
 

@@ -92,7 +92,7 @@ fn plan_edits(
 ) -> Result<PromotionPlanView, ReadError> {
     let view = gate.view;
     let layers = inheritance_layers(view.namespaces(), target);
-    let held = Served::permanent().held_values(view)?;
+    let held = Served::permanent(target).held_values(view)?;
     let mut plan = PromotionPlanView::default();
     let mut history = History::new(view);
     let mut budget = MAX_MERGE_COST;

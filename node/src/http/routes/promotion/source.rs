@@ -60,7 +60,7 @@ fn of_values(
     query: &PromotionSourceBody,
 ) -> Result<PromotionSourceView, ReadError> {
     let layers = inheritance_layers(view.namespaces(), &query.namespace);
-    let permanent = Served::permanent().held_values(view)?;
+    let permanent = Served::permanent(&query.namespace).held_values(view)?;
     let mut page = PageHistory::new(view);
     let mut progress = Vec::new();
     for key in query.keys.iter().collect::<BTreeSet<_>>() {

@@ -24,13 +24,14 @@ fn is_active(page: &mut PageHistory<'_, '_>, request: &PublishRequest) -> Result
     page.can_be_served(request)
 }
 
-/// Returns the wanted ones among the active activations, by their log index.
+/// Returns the wanted ones among the expiring requests `ids` that are active activations, by their log index.
 pub(super) fn find_active(
     page: &mut PageHistory<'_, '_>,
+    ids: Vec<RequestId>,
     is_wanted: impl Fn(&PublishRequest) -> bool,
 ) -> Result<BTreeMap<u64, PublishRequest>, ReadError> {
     let mut found = BTreeMap::new();
-    for id in page.view.list_expiring_request_ids()? {
+    for id in ids {
         if let Some(request) = page.view.request(&id)?
             && is_wanted(&request)
             && is_active(page, &request)?

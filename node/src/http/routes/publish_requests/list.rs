@@ -19,15 +19,16 @@ use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::{Approvals, assess_approval, count_approvals, is_key_of_contributor, is_waiting_for};
 use confman_core::setting_name::show_keys;
+use confman_core::snapshot::Snapshot as _;
 use confman_core::state::StateView as _;
-use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
+use confman_store::{PageBudget, ReadError, RequestSources, SnapshotView};
 use http::Response;
 
 use super::attention::OwnRequests;
 use super::review::waiting_view;
 use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request, with_rules_naming};
 use crate::auth::caller::AuthenticatedCaller;
-use crate::auth::subtree::ReadableSubtree;
+use crate::auth::subtree::{ReadableSubtree, Subtrees};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
@@ -77,7 +78,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let query = RequestListQuery::from_query(ctx)?;
     let has_namespace = ctx.parameter("namespace").is_some();
     let may_wait = |namespaces: &Namespaces| {
-        let reads_any = || namespaces.keys().any(|path| query.may_read(namespaces, path));
+        let reads_any = || app.allows_anywhere(&query.actor, Action::ReadPublished, &query.subtree);
         query.may_list(namespaces) || (!has_namespace && reads_any())
     };
     let read_point = app.wait_for_consistency(ctx, may_wait).await?;
@@ -174,6 +175,26 @@ impl RequestListQuery {
         self.is_open || self.is_for_reviewer() || self.state.is_some_and(|state| !state.is_final())
     }
 
+    /// Returns the subtrees that can have requests for this list, and the namespaces outside them whose open requests may
+    /// still ask for the caller: by an approver rule further down, or as a new root admin.
+    fn find_sources(&self, view: &SnapshotView<'_>) -> (Subtrees, Vec<NamespacePath>) {
+        let action = if self.is_for_reviewer() {
+            Action::Review
+        } else {
+            Action::ReadPublished
+        };
+        let with_role = Subtrees::allowing(view, &self.actor, action);
+        let by_rule: Vec<_> = view.namespaces_with_rules_naming(&self.actor.person).collect();
+        // No index has the closed requests that have asked for the caller from above.
+        let whole = Some(&self.subtree).filter(|_| !by_rule.is_empty() && !self.is_open_only() && !self.is_active);
+        let subtrees = Subtrees::new(with_role.roots().iter().chain(by_rule).chain(whole)).within(&self.subtree);
+
+        let mut ancestors = subtrees.ancestors();
+        ancestors.extend(subtrees.roots().is_empty().then(|| self.subtree.clone()));
+        ancestors.retain(|path| *path == self.subtree || path.is_below(&self.subtree));
+        (subtrees, ancestors.into_iter().collect())
+    }
+
     fn read_page(
         &self,
         view: &SnapshotView<'_>,
@@ -185,10 +206,11 @@ impl RequestListQuery {
         if self.is_active {
             return self.read_active_page(view, limit);
         }
-        let range = RequestRange {
-            below: &self.subtree,
+        let (subtrees, ancestors) = self.find_sources(view);
+        let sources = RequestSources {
+            subtrees: subtrees.roots(),
             only_open: self.is_open_only(),
-            before: self.before.as_ref(),
+            namespaces: &ancestors,
         };
         let mut budget = PageBudget {
             items: limits::REQUESTS_SCANNED.value,
@@ -196,8 +218,9 @@ impl RequestListQuery {
         };
         let cluster = view.cluster()?;
         let mut history = PageHistory::new(view);
-        let page = view.list_requests_in_subtree(range, limit, &mut budget, |request| {
+        let page = view.list_requests(sources, self.before.as_ref(), limit, &mut budget, |request| {
             let is_listed = self.matches(&request, cluster.as_ref())
+                && !(self.is_open && request.state.is_final())
                 && may_read_request(view, &self.actor, &request)
                 && self.has_words(&request);
             match (is_listed, self.is_for_reviewer()) {
@@ -258,7 +281,7 @@ impl RequestListQuery {
         view: &SnapshotView<'_>,
         limit: usize,
     ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
-        let readable = ReadableSubtree::find(view.namespaces(), &self.actor, &self.subtree);
+        let readable = ReadableSubtree::find(view, &self.actor, &self.subtree);
         let roots = readable.map(|it| it.roots).unwrap_or_default();
         let (own, cluster) = (
             OwnRequests::find(view, &roots, &self.actor.person.principal)?,
@@ -292,14 +315,22 @@ impl RequestListQuery {
     ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
         let cluster = view.cluster()?;
         let is_listed = |request: &PublishRequest| {
-            (request.namespace == self.subtree || request.namespace.is_below(&self.subtree))
-                && self.matches(request, cluster.as_ref())
+            self.matches(request, cluster.as_ref())
                 && may_read_request(view, &self.actor, request)
                 && self.has_words(request)
         };
+        let (subtrees, ancestors) = self.find_sources(view);
+        let mut ids = Vec::new();
+        for root in subtrees.roots() {
+            ids.extend(view.expiring_ids_in_subtree(root)?);
+        }
+        for ancestor in &ancestors {
+            ids.extend(view.expiring_ids_in(ancestor)?);
+        }
+
         let mut history = PageHistory::new(view);
         let mut found = BTreeMap::new();
-        for (index, request) in activation::find_active(&mut history, is_listed)?.into_iter().rev() {
+        for (index, request) in activation::find_active(&mut history, ids, is_listed)?.into_iter().rev() {
             let position = (index, request.id.clone());
             if found.len() <= limit && self.before.as_ref().is_none_or(|before| position < *before) {
                 found.insert(position, self.build_item(&mut history, &request)?);

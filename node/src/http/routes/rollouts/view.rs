@@ -23,7 +23,6 @@ use crate::http::request_names::ReadableNames;
 use crate::readers::ReaderRecord;
 use crate::time::now;
 
-const MAX_LISTED_KEYS: usize = RolloutChangeView::MAX_KEYS;
 pub(super) const ALL_CONFIG_MAPS: &str = "ConfigMaps";
 const KEPT: &str = "stays with the readers that it has reached";
 
@@ -183,7 +182,7 @@ fn covered_views(
             {
                 keys.push(key.clone());
             }
-            if keys.len() == MAX_LISTED_KEYS {
+            if keys.len() == RolloutChangeView::MAX_KEYS {
                 break;
             }
         }
@@ -286,7 +285,7 @@ fn change_view(
         standby: request.as_ref().and_then(|request| request.terms.standby),
         deployed_to: change.deployed_to.clone(),
         request_name: request.and_then(|it| it.object).map(|it| it.name),
-        keys: change.keys().take(MAX_LISTED_KEYS).cloned().collect(),
+        keys: change.keys().take(RolloutChangeView::MAX_KEYS).cloned().collect(),
         state: change_state,
         message,
     })

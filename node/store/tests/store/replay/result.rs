@@ -153,5 +153,11 @@ fn row_of(change: &Change) -> (&'static str, String, Vec<u8>) {
         Change::ListInheritedEvent { namespace, index, seq } => {
             empty("inherited-event", format!("{index}.{seq} in {namespace}"))
         }
+        Change::ListInheritedRun {
+            namespace,
+            index,
+            first,
+            last,
+        } => empty("inherited-events", format!("{index}.{first} to {last} in {namespace}")),
     }
 }

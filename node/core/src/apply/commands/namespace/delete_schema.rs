@@ -10,9 +10,10 @@ use crate::ids::NamespacePath;
 use crate::namespace::{NamespaceSettings, SchemaReference};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::DeleteSchema;
+use crate::publish_request::PublishRequest;
 use crate::schema_access::{latest_schema, schema_owner};
 use crate::schema_text::find_references;
-use crate::state::{Change, StateView};
+use crate::state::{Change, SchemaUser, StateView};
 
 use super::put_namespace::check_revision;
 
@@ -56,46 +57,51 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteSche
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);
     journal.record_event(event.caller(&caller, groups).change(change));
-    let mut revisions = context.view.schema_revisions().map_err(ApplyError::Storage)?;
-    revisions.retain(|reference| reference.path == *path);
+    let revisions = context.view.schema_revisions_at(path).map_err(ApplyError::Storage)?;
     journal.put_all(revisions.into_iter().map(Change::DeleteSchema));
     Ok(journal.finish(Outcome::SchemaDeleted))
 }
 
 /// Looks only for direct references, since every indirect one ends in a direct one.
 fn find_dependent<V: StateView>(view: &V, path: &NamespacePath) -> Result<Option<Dependent>, V::Error> {
-    let root = NamespacePath::root();
-    for namespace in view.namespace(&root)?.into_iter().chain(view.namespaces_below(&root)?) {
-        if settings_use(&namespace.settings, path) {
-            return Ok(Some(Dependent {
-                owner: namespace.path.clone(),
-                detail: format!("namespace {} uses it; change its schema first", namespace.path),
-            }));
-        }
-    }
-    for id in view.open_requests()? {
-        if let Some(request) = view.request(&id)?
-            && let Some(change) = request.settings_change()
-            && settings_use(&change.settings, path)
-        {
-            return Ok(Some(Dependent {
-                owner: request.namespace.clone(),
-                detail: format!("the open request {id} uses it; withdraw or reject that first"),
-            }));
-        }
-    }
-    for reference in view.schema_revisions()? {
-        if reference.path != *path
-            && let Some(stored) = view.schema(&reference)?
-            && has_path(&find_references(&stored.text), path)
-        {
-            return Ok(Some(Dependent {
-                owner: stored.owner().clone(),
-                detail: format!("{} refers to it; delete that schema first", reference.uri()),
-            }));
+    for user in view.possible_schema_users(path)? {
+        if let Some(dependent) = check_user(view, &user, path)? {
+            return Ok(Some(dependent));
         }
     }
     Ok(None)
+}
+
+fn check_user<V: StateView>(view: &V, user: &SchemaUser, path: &NamespacePath) -> Result<Option<Dependent>, V::Error> {
+    Ok(match user {
+        SchemaUser::Namespace(owner) => {
+            let is_user = view
+                .namespace(owner)?
+                .is_some_and(|it| settings_use(&it.settings, path));
+            is_user.then(|| Dependent {
+                owner: owner.clone(),
+                detail: format!("namespace {owner} uses it; change its schema first"),
+            })
+        }
+        SchemaUser::Request(owner, id) => {
+            let request = view.request(id)?;
+            let change = request.as_ref().and_then(PublishRequest::settings_change);
+            let is_user = change.is_some_and(|change| settings_use(&change.settings, path));
+            is_user.then(|| Dependent {
+                owner: owner.clone(),
+                detail: format!("the open request {id} uses it; withdraw or reject that first"),
+            })
+        }
+        SchemaUser::Schema(reference) if reference.path == *path => None,
+        SchemaUser::Schema(reference) => {
+            let stored = view.schema(reference)?;
+            let referring = stored.filter(|stored| has_path(&find_references(&stored.text), path));
+            referring.map(|stored| Dependent {
+                owner: stored.owner().clone(),
+                detail: format!("{} refers to it; delete that schema first", reference.uri()),
+            })
+        }
+    })
 }
 
 fn settings_use(settings: &NamespaceSettings, path: &NamespacePath) -> bool {

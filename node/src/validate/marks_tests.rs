@@ -1,0 +1,177 @@
+//! Compares the cached marks of secrets with what the compiled schemas say, on random trees in a real store.
+
+use confman_core::namespace::Governance;
+use confman_core::principal::Actor;
+use confman_core::proposal::DeleteNamespace;
+use confman_core::publish_request::Decision;
+use confman_core::snapshot::Snapshot;
+use confman_core::state::StateView as _;
+use confman_testing::builders::{UNREVIEWED, caller, http_review_command, key, path, put_namespace_command, settings};
+use confman_testing::world::World;
+use proptest::prelude::*;
+use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use serde_json::{Value, json};
+
+use super::*;
+use crate::tasks::test_store::{catch_up, temp_store};
+
+const PATHS: [&str; 7] = ["/a", "/a-b", "/a/b", "/a/b/c", "/a/c", "/d", "/d/e/f"];
+const NAMES: [&str; 12] = [
+    "db",
+    "DB",
+    "db.password",
+    "db/password",
+    "db¦password",
+    "DB_PASSWORD",
+    "db.password.old",
+    "db.url",
+    "db/",
+    "token",
+    "api-token",
+    "apiToken",
+];
+const PATTERNS: [&str; 5] = ["^db/", "^db\\.", "password$", "^[A-Z_]+$", "¦"];
+
+fn subschema() -> impl Strategy<Value = Value> {
+    prop_oneof![
+        2 => Just(json!({"type": "string"})),
+        1 => Just(json!({"type": "object"})),
+        1 => Just(json!({})),
+        1 => Just(json!({"type": "string", "x-confman-sensitive": true})),
+        1 => Just(json!({"x-confman-encrypted": true})),
+    ]
+}
+
+fn schema() -> impl Strategy<Value = Value> {
+    let members =
+        |names: &'static [&str], most| prop::collection::btree_map(prop::sample::select(names), subschema(), 0..most);
+    let additional = prop_oneof![9 => Just(json!(true)), 1 => subschema()];
+    (members(&NAMES, 4), members(&PATTERNS, 2), additional).prop_map(|(properties, patterns, additional)| {
+        json!({"properties": properties, "patternProperties": patterns, "additionalProperties": additional})
+    })
+}
+
+/// A namespace with its new schema and `inherit`, or with `None` if it is deleted.
+type Step = (&'static str, Option<(Option<Value>, bool)>);
+
+fn step() -> impl Strategy<Value = Step> {
+    let governance = (prop::option::weighted(0.8, schema()), prop::bool::weighted(0.85));
+    (
+        prop::sample::select(&PATHS[..]),
+        prop::option::weighted(0.85, governance),
+    )
+}
+
+fn apply(world: &mut World, (at, change): &Step) {
+    let root: Actor = caller("root");
+    let command = match change {
+        Some((schema, inherit)) => {
+            let governance = Governance {
+                schema: schema.as_ref().map(|it| SchemaBinding::Inline(it.to_string())),
+                inherit: *inherit,
+                ..Governance::inherited()
+            };
+            put_namespace_command("root", at, settings(governance))
+        }
+        None => Command::DeleteNamespace(DeleteNamespace {
+            actor: root,
+            path: path(at),
+            expected_revision: None,
+        }),
+    };
+    // A namespace with descendants is not deleted.
+    drop(world.apply(command));
+    for id in world.state.open_requests().expect("memory is readable") {
+        let statement = world.review_statement("ruth", id.as_str(), Decision::Approve);
+        let approval = http_review_command(id.as_str(), caller("ruth"), &statement);
+        world.apply(approval).expect("a second admin approves");
+    }
+}
+
+fn stored_keys() -> Vec<ConfigKey> {
+    NAMES.iter().map(|name| key(&name.replace('/', "¦"))).collect()
+}
+
+/// Checks every namespace, and returns which keys of the root are secret.
+fn check<V: Snapshot>(validator: &confman_validate::Validator, view: &V) -> Vec<bool> {
+    let secrets_of = |owner: &NamespacePath| {
+        let compiled = validator.secret_schemas(view, owner).ok().expect("valid schemas");
+        let marked = validator.marked_keys_in(view, owner).ok().expect("valid schemas");
+        let is_secret = |key: &ConfigKey| {
+            let expected = compiled.key_rules(key.as_str()).is_masked();
+            assert_eq!(marked.contains(key), expected, "{key} in {owner}");
+            expected
+        };
+        stored_keys().iter().map(is_secret).collect::<Vec<_>>()
+    };
+    let all: Vec<_> = view.namespaces().keys().map(secrets_of).collect();
+    all[0].clone()
+}
+
+#[test]
+fn marks_agree_with_the_compiled_schemas_after_any_change() {
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let config = Config {
+        cases: 12,
+        failure_persistence: None,
+        ..Config::default()
+    };
+    let mut runner = TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::default()));
+    let (flips, kept) = (std::cell::Cell::new(0), std::cell::Cell::new(0));
+
+    let history = (
+        4..=9_u16,
+        prop::collection::vec((step(), prop::bool::weighted(0.7)), 30),
+    );
+    let result = runner.run(&history, |(version, steps)| {
+        let (mut world, (_dir, mut store)) = (World::created_at(version, UNREVIEWED), temp_store());
+        let [of_store, of_memory] = [(); 2].map(|()| Validator::new(store.reader.clone(), Secrets::default()));
+        let mut last = None;
+        for (step, is_read) in &steps {
+            apply(&mut world, step);
+            runtime.block_on(catch_up(&mut store, &world));
+            if !is_read {
+                continue;
+            }
+            check(&of_memory, &world.state);
+            let (secrets, revision) = store.reader.read(|view| {
+                assert_eq!(view.namespaces(), Snapshot::namespaces(&world.state));
+                let revision = of_store.secrecy_revision(view, &NamespacePath::root());
+                (check(&of_store, view), revision.expect("valid schemas"))
+            });
+            if let Some((old_secrets, old_revision)) = last.replace((secrets.clone(), revision)) {
+                assert!(
+                    secrets == old_secrets || revision > old_revision,
+                    "a stale view is kept"
+                );
+                flips.set(flips.get() + usize::from(secrets != old_secrets));
+                kept.set(kept.get() + usize::from(revision == old_revision));
+            }
+        }
+        Ok(())
+    });
+    result.expect("the marks agree");
+    assert!(flips.get() > 30 && kept.get() > 30, "{flips:?} flips, {kept:?} kept");
+}
+
+#[tokio::test]
+async fn change_of_one_team_keeps_what_is_cached_for_the_others() {
+    let (mut world, (_dir, mut store)) = (World::with_floor(UNREVIEWED), temp_store());
+    let marking = |name: &str| Some((Some(json!({"properties": {name: {"x-confman-sensitive": true}}})), true));
+    apply(&mut world, &("/a", marking("token")));
+    apply(&mut world, &("/d", marking("pin")));
+    catch_up(&mut store, &world).await;
+    let (validator, own) = (Validator::new(store.reader.clone(), Secrets::default()), path("/a"));
+    assert!(!validator.marked_keys(&path("/")).await.contains(&key("region")));
+    let revision = validator.secrecy_revision_async(&own).await;
+    validator.active_schemas_async(&own).await.expect("a schema");
+
+    apply(&mut world, &("/d", marking("password")));
+    catch_up(&mut store, &world).await;
+    assert_eq!(validator.secrecy_revision_async(&own).await, revision);
+    assert!(validator.cached_schemas(&store.reader.namespaces(), &own).is_some());
+
+    apply(&mut world, &("/d", marking("region")));
+    catch_up(&mut store, &world).await;
+    assert!(validator.secrecy_revision_async(&own).await > revision);
+}

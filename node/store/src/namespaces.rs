@@ -1,0 +1,76 @@
+//! The map of all namespaces that readers share, and how a batch replaces it without copying it.
+//!
+//! The map before the last change is kept. Once no reader holds it, it catches up and becomes the next map.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::ConfigNamespace;
+use confman_core::schema_changes::SchemaChanges;
+use parking_lot::Mutex;
+
+use crate::state::NamespaceMap;
+
+/// The namespaces that a batch has changed; `None` marks a deleted one.
+pub(crate) type ChangedNamespaces = BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>;
+
+/// One state of all namespaces. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Namespaces {
+    pub(crate) map: Arc<NamespaceMap>,
+    pub(crate) schema_changes: Arc<SchemaChanges>,
+    previous: Arc<Mutex<Option<Previous>>>,
+}
+
+/// The map before the last batch that has changed a namespace, and the changes of that batch.
+type Previous = (Arc<NamespaceMap>, ChangedNamespaces);
+
+impl Namespaces {
+    /// `map` is that of the state at the log `index`.
+    pub(crate) fn new(map: NamespaceMap, index: u64) -> Self {
+        Self {
+            map: Arc::new(map),
+            schema_changes: Arc::new(SchemaChanges::after(index)),
+            previous: Arc::default(),
+        }
+    }
+
+    /// Returns the state after the batch that has made `changes`, and that ends at the log `index`.
+    pub(crate) fn after(&self, changes: ChangedNamespaces, index: u64) -> Self {
+        if changes.is_empty() {
+            return self.clone();
+        }
+        let mut schema_changes = Arc::clone(&self.schema_changes);
+        for (path, new) in &changes {
+            if SchemaChanges::is_change(self.map.get(path).map(AsRef::as_ref), new.as_deref()) {
+                Arc::make_mut(&mut schema_changes).push(index, path.clone());
+            }
+        }
+
+        let mut map = self.reuse_previous().unwrap_or_else(|| (*self.map).clone());
+        apply(&mut map, changes.clone());
+        Self {
+            map: Arc::new(map),
+            schema_changes,
+            previous: Arc::new(Mutex::new(Some((Arc::clone(&self.map), changes)))),
+        }
+    }
+
+    /// Returns a map that equals the present one, unless a reader still holds the previous one.
+    fn reuse_previous(&self) -> Option<NamespaceMap> {
+        let (previous, changes) = self.previous.lock().take()?;
+        let mut map = Arc::into_inner(previous)?;
+        apply(&mut map, changes);
+        Some(map)
+    }
+}
+
+fn apply(map: &mut NamespaceMap, changes: ChangedNamespaces) {
+    for (path, namespace) in changes {
+        match namespace {
+            Some(namespace) => map.insert(path, namespace),
+            None => map.remove(&path),
+        };
+    }
+}
