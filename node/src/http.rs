@@ -16,7 +16,6 @@ pub mod router;
 pub mod routes;
 mod served;
 
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
@@ -42,7 +41,7 @@ use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
-use crate::auth::subtree::is_allowed_anywhere;
+use crate::auth::subtree::{Subtrees, is_allowed_anywhere};
 pub use crate::compat::http::*;
 use crate::net::remote::{OverTls, RemoteAddress};
 use crate::raft::Raft;
@@ -57,6 +56,7 @@ use crate::secrets::{KeyPath, Secrets};
 use crate::shares::Shares;
 use crate::tasks::backup::Backups;
 use crate::tasks::rotation::RotationTracker;
+use crate::tasks::secret_marks::Preloaded;
 use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
 use crate::validate::{Gate, Validator};
@@ -109,7 +109,7 @@ pub struct App {
     pub stopping: tokio_util::sync::CancellationToken,
     pub(crate) cut_off_lease: CutOffLease,
     /// Whether the node has found out which of its stored keys are secret, which reads would otherwise wait for.
-    pub(crate) has_preloaded_marks: Arc<AtomicBool>,
+    pub(crate) preloaded_marks: Arc<Preloaded>,
     /// Whether the second public port is open.
     pub(crate) serves_https: bool,
 }
@@ -306,6 +306,14 @@ impl App {
     pub(crate) fn allows_anywhere(&self, caller: &AuthenticatedCaller, action: Action, path: &NamespacePath) -> bool {
         let state = self.reader.state();
         state.read(|view| is_allowed_anywhere(view, caller, action, path))
+    }
+
+    /// Returns all namespaces, and the subtrees among them outside which `caller` may read nothing.
+    pub(crate) fn readable_subtrees(&self, caller: &AuthenticatedCaller) -> (Arc<Namespaces>, Subtrees) {
+        self.reader.state().read(|view| {
+            let subtrees = Subtrees::allowing(view, caller, Action::ReadPublished);
+            (Arc::clone(view.namespaces()), subtrees)
+        })
     }
 
     /// Returns the cache key of a rendering of the effective views of `namespaces`, without cursor inputs or compression.

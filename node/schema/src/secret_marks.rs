@@ -1,7 +1,7 @@
 //! The part of a schema that decides which keys are secret.
 //!
 //! A node keeps this for every bound schema, since a descendant's schema also marks the keys that it inherits. It has
-//! only the names that bear on a secret, so its size does not depend on the rest of the schema.
+//! the schema's patterns for keys, and only those names that bear on a secret.
 
 use std::collections::BTreeSet;
 

@@ -52,6 +52,10 @@ impl Subtrees {
         &self.roots
     }
 
+    pub(crate) fn contains(&self, path: &NamespacePath) -> bool {
+        self.roots.iter().any(|root| root == path || path.is_below(root))
+    }
+
     /// The paths above the roots.
     pub(crate) fn ancestors(&self) -> BTreeSet<NamespacePath> {
         self.roots.iter().flat_map(NamespacePath::ancestors).collect()

@@ -79,8 +79,8 @@ impl Components {
             metrics: self.app.metrics.clone(),
         };
         tracker.spawn(pull_requests::run(checker, leading(), stop()));
-        let (validator, has_preloaded) = (self.app.validator().clone(), self.app.has_preloaded_marks.clone());
-        tracker.spawn(crate::tasks::secret_marks::run(validator, has_preloaded, stop()));
+        let (validator, preloaded) = (self.app.validator().clone(), self.app.preloaded_marks.clone());
+        tracker.spawn(crate::tasks::secret_marks::run(validator, preloaded, stop()));
         tracker.spawn(self.app.rotation.clone().run(proposer(), leading(), stop()));
         tracker.spawn(self.app.metrics.clone().count_leader_changes(raft(), stop()));
         let peer_ips = &self.peers.connector().peer_ips;

@@ -152,7 +152,7 @@ impl Components {
             started: Instant::now(),
             stopping,
             cut_off_lease: CutOffLease::default(),
-            has_preloaded_marks: Arc::default(),
+            preloaded_marks: Arc::default(),
             serves_https: options.https.is_some(),
         });
         Ok(Self {

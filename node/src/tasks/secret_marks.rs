@@ -7,6 +7,10 @@ use std::time::Duration;
 
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
+use confman_core::schema_changes::SchemaChanges;
+use confman_core::snapshot::Snapshot as _;
+use confman_store::{SnapshotView, StateReader};
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use crate::validate::Validator;
@@ -14,36 +18,63 @@ use crate::validate::Validator;
 /// Under a stream of writes, the task wakes no more often than this.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Sets `has_preloaded` after the first pass, even if a schema cannot be read: reads then hide the values concerned.
-pub(crate) async fn run(validator: Validator, has_preloaded: Arc<AtomicBool>, stop: CancellationToken) {
-    let mut applied = validator.state.watch_applied_position();
-    let work = async {
-        preload(&validator, validator.state.namespaces().keys().cloned().collect()).await;
-        has_preloaded.store(true, Ordering::Relaxed);
+/// How far the task has come.
+#[derive(Default)]
+pub(crate) struct Preloaded {
+    /// The log index of the last change of a schema that it has loaded.
+    index: Mutex<Option<u64>>,
+    has_caught_up: AtomicBool,
+}
 
-        // The marks of the root's descendants are those of nearly all schemas.
-        let root = NamespacePath::root();
+impl Preloaded {
+    /// Whether the marks have once been at most a few changes behind `state`. Later changes never make a node unready.
+    pub(crate) fn has_caught_up(&self, state: &StateReader) -> bool {
+        let is_close = state.read(|view| self.is_close_to(view));
+        self.has_caught_up.fetch_or(is_close, Ordering::Relaxed) || is_close
+    }
+
+    /// False before the first pass, and after the state was replaced by a snapshot.
+    fn is_close_to(&self, view: &SnapshotView<'_>) -> bool {
+        let known = view.schema_changes().zip(*self.index.lock());
+        known.is_some_and(|(changes, index)| changes.since(index).is_some())
+    }
+
+    /// A schema that cannot be read is passed over: reads then hide the values concerned.
+    fn load(&self, validator: &Validator) {
+        let (index, owners) = validator.state.read(|view| {
+            // The marks of the root's descendants are those of nearly all schemas.
+            let owners = if self.is_close_to(view) {
+                vec![NamespacePath::root()]
+            } else {
+                view.namespaces().keys().cloned().collect()
+            };
+            (last_change(view), owners)
+        });
+        for owner in &owners {
+            if let Err(error) = validator.state.read(|view| validator.preload_marks(view, owner)) {
+                tracing::warn!(%owner, error = with_causes(&error), "it is not known which keys are secret");
+            }
+        }
+        *self.index.lock() = index;
+    }
+}
+
+fn last_change(view: &SnapshotView<'_>) -> Option<u64> {
+    view.schema_changes().map(SchemaChanges::last_index)
+}
+
+pub(crate) async fn run(validator: Validator, preloaded: Arc<Preloaded>, stop: CancellationToken) {
+    let mut applied = validator.state.watch_applied_position();
+    applied.mark_changed();
+    let work = async {
         while applied.changed().await.is_ok() {
-            let cached = validator
-                .state
-                .read(|view| validator.cached_secrecy_revision(view, &root));
-            if cached.is_none() {
-                preload(&validator, vec![root.clone()]).await;
+            if *preloaded.index.lock() != validator.state.read(last_change) {
+                let (validator, preloaded) = (validator.clone(), Arc::clone(&preloaded));
+                // This fails only if the node is stopping.
+                drop(tokio::task::spawn_blocking(move || preloaded.load(&validator)).await);
             }
             tokio::time::sleep(PAUSE).await;
         }
     };
     stop.run_until_cancelled(work).await;
-}
-
-async fn preload(validator: &Validator, owners: Vec<NamespacePath>) {
-    let validator = validator.clone();
-    let load = move || {
-        let load_owner = |owner| validator.state.read(|view| validator.preload_marks(view, owner));
-        owners.iter().try_for_each(load_owner)
-    };
-    // The task fails only if the node is stopping.
-    if let Ok(Err(error)) = tokio::task::spawn_blocking(load).await {
-        tracing::debug!(error = with_causes(&error), "the marks of secrets were not preloaded");
-    }
 }

@@ -1,6 +1,7 @@
 //! Loads schemas for handlers, from the caches if possible. Async workers leave compiling to a blocking thread.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use confman_core::ids::NamespacePath;
 use confman_schema::SchemaSet;
@@ -8,6 +9,8 @@ use confman_store::SnapshotView;
 use confman_validate::{ActiveSchemas, MarkedKeys};
 
 use super::{ValidationError, Validator};
+
+static NEXT_UNKNOWN_REVISION: AtomicU64 = AtomicU64::new(u64::MAX);
 
 impl Validator {
     /// Returns the schemas of `namespace`, which must exist, if they deprecate any key; otherwise an empty set.
@@ -61,7 +64,8 @@ impl Validator {
         MarkedKeys::loaded_or_all(Box::pin(loading).await)
     }
 
-    /// Like `secrecy_revision`, for async workers. Returns `u64::MAX` if it is not known which keys are secret.
+    /// Like `secrecy_revision`, for async workers. If it is not known which keys are secret, returns a number that is
+    /// higher than any revision and is never returned again, so that no cached view is served.
     pub(crate) async fn secrecy_revision_async(&self, namespace: &NamespacePath) -> u64 {
         if let Some(cached) = self.state.read(|view| self.cached_secrecy_revision(view, namespace)) {
             return cached;
@@ -69,7 +73,8 @@ impl Validator {
         let loading = self.load_marks(namespace, |validator, view, path| {
             validator.secrecy_revision(view, path)
         });
-        Box::pin(loading).await.unwrap_or(u64::MAX)
+        let loaded = Box::pin(loading).await;
+        loaded.unwrap_or_else(|_| NEXT_UNKNOWN_REVISION.fetch_sub(1, Ordering::Relaxed))
     }
 
     async fn load_marks<T: Send + 'static>(

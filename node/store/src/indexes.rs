@@ -18,9 +18,12 @@ use rocksdb::ReadOptions;
 use rpds::RedBlackTreeMapSync;
 
 use self::multimap::Multimap;
-use crate::generation::{Generation, ReadError};
+use crate::generation::{Generation, ReadError, StateRecord};
 use crate::keys::{self, Family};
 use crate::state::NamespaceMap;
+
+/// The published requests that have yet to expire, by namespace.
+pub(crate) type ExpiringRequests = Multimap<NamespacePath, RequestId>;
 
 /// A copy takes constant time, so each batch of the state machine changes one of its own.
 #[derive(Clone, Default)]
@@ -29,6 +32,8 @@ pub struct Indexes {
     pub(crate) roles: Multimap<Principal, (NamespacePath, Role)>,
     /// The namespaces whose approver rules name each subject.
     pub(crate) approver_rules: Multimap<Principal, NamespacePath>,
+    /// The namespaces that each `ConfigNamespace` object claims, by its `NAMESPACE/NAME`.
+    pub(crate) claims: Multimap<String, NamespacePath>,
     /// The names of the issued API keys, by the namespace of their scope.
     pub(crate) api_keys: Multimap<NamespacePath, String>,
 
@@ -44,7 +49,7 @@ pub struct Indexes {
     pub(crate) standby_changes: Multimap<NamespacePath, RequestId>,
     /// The requests that have temporary values, with their number.
     pub(crate) temporary_values: Multimap<NamespacePath, (RequestId, usize)>,
-    pub(crate) expiring_requests: Multimap<NamespacePath, RequestId>,
+    pub(crate) expiring_requests: ExpiringRequests,
     /// The same requests, each with the time from which it is overdue.
     pub(crate) overdue_from: RedBlackTreeMapSync<RequestId, Timestamp>,
 }
@@ -57,15 +62,14 @@ impl Indexes {
             indexes.update_namespace(None, Some(namespace));
         }
 
-        // A damaged row does not keep the store from opening.
         for row in list(&[keys::API_KEYS_PREFIX])? {
-            if let Ok(Some(key)) = generation.get_record(Family::State, &row) {
+            if let Some(key) = load_unless_damaged(generation, &row)? {
                 indexes.update_api_key(None, &key);
             }
         }
         for row in list(&[keys::SCHEMAS_PREFIX])? {
-            if let Ok(schema) = generation.get_record::<StoredSchema>(Family::State, &row) {
-                indexes.update_schema(None, schema.as_ref());
+            if let Some(schema) = load_unless_damaged(generation, &row)? {
+                indexes.update_schema(None, Some(&schema));
             } else {
                 let user = keys::parse_schema_key(&row).map(SchemaUser::Schema);
                 indexes.damaged_schema_users.extend(user);
@@ -73,23 +77,36 @@ impl Indexes {
         }
 
         let open = list(&[keys::OPEN_REQUESTS_PREFIX])?;
-        let mut ids: Vec<_> = open.iter().filter_map(|row| keys::parse_open_request_id(row)).collect();
-        let expiring = keys::expiring_request_index_prefix();
-        for row in list(&expiring)? {
-            ids.extend(RequestId::parse(&String::from_utf8_lossy(&row[expiring.len()..])).ok());
-        }
-        for id in ids {
-            if let Ok(Some(request)) = generation.get_record(Family::State, &keys::request_key(&id)) {
-                indexes.update_request(None, &request);
-            } else {
+        for id in open.iter().filter_map(|row| keys::parse_open_request_id(row)) {
+            if !indexes.load_request(generation, &id)? {
                 let user = SchemaUser::Request(NamespacePath::root(), id);
                 indexes.damaged_schema_users.push(user);
+            }
+        }
+        let expiring = keys::expiring_request_index_prefix();
+        for row in list(&expiring)? {
+            if let Ok(id) = RequestId::parse(&String::from_utf8_lossy(&row[expiring.len()..]))
+                && !indexes.load_request(generation, &id)?
+            {
+                // Every view depends on the root's temporary values, so the damage is reported there.
+                indexes.expiring_requests.insert(NamespacePath::root(), id);
             }
         }
         Ok(indexes)
     }
 
+    /// Returns false if the request is damaged.
+    fn load_request(&mut self, generation: &Generation, id: &RequestId) -> Result<bool, ReadError> {
+        let request = load_unless_damaged(generation, &keys::request_key(id))?;
+        Ok(request.inspect(|it| self.update_request(None, it)).is_some())
+    }
+
     pub(crate) fn update_namespace(&mut self, old: Option<&ConfigNamespace>, new: Option<&ConfigNamespace>) {
+        self.claims.replace(old, new, |namespace| {
+            let claim = namespace.claim.as_ref()?;
+            let object = format!("{}/{}", claim.kubernetes_namespace, claim.name);
+            Some((object, namespace.path.clone()))
+        });
         // Most writes only move a rollout.
         if old.map(|it| &it.settings.governance) == new.map(|it| &it.settings.governance) {
             return;
@@ -153,6 +170,14 @@ impl Indexes {
     pub(crate) fn possible_schema_users(&self, path: &NamespacePath) -> Vec<SchemaUser> {
         let users = self.damaged_schema_users.iter().chain(self.schema_users.get(path));
         users.cloned().collect()
+    }
+}
+
+/// A damaged row is reported when it is used, and does not keep the store from opening.
+fn load_unless_damaged<R: StateRecord>(generation: &Generation, key: &[u8]) -> Result<Option<R>, ReadError> {
+    match generation.get_record(Family::State, key) {
+        Err(error) if error.is_corruption() => Ok(None),
+        loaded => loaded,
     }
 }
 

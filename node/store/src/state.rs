@@ -23,7 +23,7 @@ use crate::counters::Counters;
 use crate::fault::FaultHandle;
 use crate::generation::{Generation, GenerationError, ReadError, decode_row};
 use crate::identity::DataDirLock;
-use crate::indexes::Indexes;
+use crate::indexes::{ExpiringRequests, Indexes};
 use crate::keys::{self, Family};
 use crate::model::to_log_position;
 use crate::namespaces::Namespaces;
@@ -43,6 +43,9 @@ pub(crate) struct VisibleState {
     /// No request was opened or closed after this position. Not stored, so it starts as the applied position.
     pub(crate) open_requests_changed_at: Option<LogPosition>,
     pub(crate) indexes: Indexes,
+    /// The expiring requests of the newest batch, set before its rows are written. A reader's rows can be newer than this
+    /// state, and a temporary value in them must not pass for a permanent one.
+    pub(crate) newest_expiring: Arc<ArcSwap<ExpiringRequests>>,
     pub(crate) applied: AppliedRow,
 }
 
@@ -80,6 +83,7 @@ impl VisibleState {
             namespaces: Namespaces::new(namespaces, applied.last_index()),
             cluster,
             api_keys: Arc::default(),
+            newest_expiring: Arc::default(),
             open_requests_changed_at: applied.last_applied.as_ref().map(to_log_position),
             applied,
         })

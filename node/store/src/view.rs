@@ -40,7 +40,7 @@ pub use self::requests::{RequestRange, RequestSources};
 use self::rows::{RowSource, View};
 use crate::codec::AppliedRow;
 use crate::generation::{Generation, ReadError, StateRecord, decode_row};
-use crate::indexes::Indexes;
+use crate::indexes::{ExpiringRequests, Indexes};
 use crate::keys::{self, Family};
 use crate::model::NodeId;
 use crate::state::{NamespaceMap, SharedState, VisibleState};
@@ -60,8 +60,8 @@ pub struct SnapshotRows<'r> {
     /// Taken lazily on the first row read, because some readers need only the in-memory namespaces.
     snapshot: OnceCell<SnapshotWithThreadMode<'r, DB>>,
     held: RefCell<Option<Arc<HeldValues>>>,
-    /// The expiring requests that are newer than the indexes in memory, with their namespaces. Loaded on first use.
-    unindexed_expiring: OnceCell<Vec<(NamespacePath, RequestId)>>,
+    /// See [`VisibleState::newest_expiring`]. Taken right after the snapshot.
+    newest_expiring: OnceCell<Arc<ExpiringRequests>>,
 }
 
 /// A consistent view of the whole state. Implements `StateView`, and also lists rows in pages.
@@ -159,7 +159,20 @@ impl<'r> SnapshotRows<'r> {
     }
 
     fn snapshot(&self) -> &SnapshotWithThreadMode<'r, DB> {
-        self.snapshot.get_or_init(|| self.generation().database().snapshot())
+        let snapshot = self.snapshot.get_or_init(|| self.generation().database().snapshot());
+        self.newest_expiring
+            .get_or_init(|| self.state.newest_expiring.load_full());
+        snapshot
+    }
+
+    /// Returns, in order, the IDs that `find` selects among the requests that may await their expiry in these rows.
+    fn find_expiring(&self, find: impl Fn(&ExpiringRequests) -> Vec<RequestId>) -> Vec<RequestId> {
+        self.snapshot();
+        let mut ids = find(&self.state.indexes.expiring_requests);
+        ids.extend(self.newest_expiring.get().into_iter().flat_map(|newest| find(newest)));
+        ids.sort();
+        ids.dedup();
+        ids
     }
 
     fn read_options(&self) -> ReadOptions {
@@ -191,17 +204,12 @@ impl SnapshotView<'_> {
     /// Returns the rollout of `path` that belongs to this view's rows. Those may be newer than [`Self::namespaces`],
     /// whose rollout would then not hold back the newest change.
     pub fn stored_rollout(&self, path: &NamespacePath) -> Result<Option<Arc<Rollout>>, ReadError> {
-        if !self.has_newer_rows()? {
+        let applied: Option<AppliedRow> = self.0.get_record(Family::State, keys::APPLIED_ROW_KEY)?;
+        if applied.is_some_and(|it| it.last_applied == self.0.state.applied.last_applied) {
             return Ok(self.0.namespace(path).and_then(|found| found.rollout.clone()));
         }
         let stored: Option<ConfigNamespace> = self.0.get_record(Family::State, &keys::namespace_key(path))?;
         Ok(stored.and_then(|found| found.rollout))
-    }
-
-    /// Whether the rows are ahead of what is in memory, as they are for a moment during each write.
-    fn has_newer_rows(&self) -> Result<bool, ReadError> {
-        let applied: Option<AppliedRow> = self.0.get_record(Family::State, keys::APPLIED_ROW_KEY)?;
-        Ok(applied.is_none_or(|it| it.last_applied != self.0.state.applied.last_applied))
     }
 
     /// Returns the position of the last entry that this view is guaranteed to contain. It may contain later ones.
@@ -236,7 +244,7 @@ impl StateReader {
             shared: &self.shared,
             snapshot: OnceCell::new(),
             held: RefCell::default(),
-            unindexed_expiring: OnceCell::new(),
+            newest_expiring: OnceCell::new(),
             state: &state,
         };
         read(&View(rows))

@@ -97,7 +97,7 @@ impl Validator {
         };
         let layers = inheritance_layers(view.namespaces(), &proposed.path);
         let mut keys = Vec::new();
-        for owner in layers.iter().filter(|_| marking.has_secrets()) {
+        for owner in &layers {
             keys.extend(find_unprotected(view, &layers, owner, |key| {
                 Some(marking.key_rules(key))
             })?);

@@ -1,4 +1,5 @@
-//! Items from earlier releases, kept so that dependent crates still compile. Only tests use them in this workspace.
+//! Items from earlier releases, kept so that dependent crates still compile. In this workspace, only the tests of the
+//! cached marks use one: `secret_schemas` is their reference.
 
 use std::sync::Arc;
 

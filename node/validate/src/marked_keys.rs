@@ -116,7 +116,8 @@ impl Validator {
     /// Loads the marks of the descendants of `owner` and looks up its keys, so that no read has to.
     pub fn preload_marks<V: Snapshot>(&self, view: &V, owner: &NamespacePath) -> Result<(), ValidationError<V::Error>> {
         let marks = self.descendant_marks(view, owner, OnMiss::Load)?;
-        if let Some(marks) = marks.filter(|marks| !marks.is_empty()) {
+        let has_room = self.marks.answer_bytes.load(Ordering::Relaxed) < self.max_answer_bytes() / 2;
+        if let Some(marks) = marks.filter(|marks| has_room && !marks.is_empty()) {
             for key in view.live_keys(owner, "", MAX_PRELOADED_KEYS)? {
                 marks.key_rules(key.as_str());
             }
@@ -208,10 +209,15 @@ impl Validator {
         Ok(SubtreeMarks { root, marks })
     }
 
+    const fn max_answer_bytes(&self) -> usize {
+        self.limits.schema_bytes / 4
+    }
+
+    /// The root's answers stay, since every view depends on them and they cost most.
     fn forget_answers_if_full(&self) {
-        if self.marks.answer_bytes.load(Ordering::Relaxed) > self.limits.schema_bytes / 4 {
+        if self.marks.answer_bytes.load(Ordering::Relaxed) > self.max_answer_bytes() {
             self.marks.answer_bytes.store(0, Ordering::Relaxed);
-            self.marks.by_owner.write().clear();
+            self.marks.by_owner.write().retain(|owner, _| owner.is_root());
         }
     }
 }

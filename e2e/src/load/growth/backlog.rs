@@ -14,8 +14,6 @@ const REQUIRED_KEY: &str = "config/team/name";
 const ACTIVATIONS: &str = "publish-requests?state=active&keys=true&limit=100";
 /// The same at every size, and enough for each edit to change another line.
 const FILE_LINES: usize = 64;
-/// Publishes in a parent before the measured ones.
-const EARLIER_PUBLISHES: usize = 15;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Work {
@@ -35,9 +33,6 @@ pub(super) enum Work {
     NowWithRollouts {
         user: &'static str,
         is_running: bool,
-    },
-    PublishInParent {
-        has_rollouts: bool,
     },
 }
 
@@ -73,7 +68,6 @@ impl Backlog {
             }
             Work::WriteAmongTemporary | Work::NowWithTemporary => backlog.add_temporary_values().await?,
             Work::NowWithRollouts { is_running, .. } => backlog.roll_out_in_children(is_running).await?,
-            Work::PublishInParent { has_rollouts } => backlog.publish_above_children(has_rollouts).await?,
         }
         Ok(backlog)
     }
@@ -92,7 +86,6 @@ impl Backlog {
                 self.session.put(REQUIRED_KEY, &value).await
             }
             Work::NowWithRollouts { user, .. } => self.session.get(user, "now").await,
-            Work::PublishInParent { .. } => self.publish_key().await,
         }
     }
 
@@ -131,7 +124,7 @@ impl Backlog {
                 let item = &answer["items"][0];
                 anyhow::ensure!(item["action"]["action"] == "undo", "Now offers no undo: {item}");
             }
-            Work::WriteAmongTemporary | Work::PublishInParent { .. } => {}
+            Work::WriteAmongTemporary => {}
         }
         Ok(())
     }
@@ -238,18 +231,18 @@ impl Backlog {
         Ok(())
     }
 
-    async fn create_children(&mut self, has_rollouts: bool) -> anyhow::Result<()> {
+    async fn create_children(&mut self) -> anyhow::Result<()> {
         self.create_namespace(TEAM, reviewed_governance(), false).await?;
         self.publish_key().await?;
         for number in 1..=self.size {
-            self.create_namespace(&format!("{TEAM}/{number}"), json!({"inherit": true}), has_rollouts)
+            self.create_namespace(&format!("{TEAM}/{number}"), json!({"inherit": true}), true)
                 .await?;
         }
         Ok(())
     }
 
     async fn roll_out_in_children(&mut self, is_running: bool) -> anyhow::Result<()> {
-        self.create_children(true).await?;
+        self.create_children().await?;
         let change = json!({"namespace": TEAM, "key": "mode", "value": "new", "undoWindow": "1h"});
         self.session.publish(&change).await?;
         if !is_running {
@@ -262,17 +255,6 @@ impl Backlog {
                 .await?;
         }
         self.expect_in_children("RollingOut").await
-    }
-
-    async fn publish_above_children(&mut self, has_rollouts: bool) -> anyhow::Result<()> {
-        self.create_children(has_rollouts).await?;
-        for _ in 0..EARLIER_PUBLISHES {
-            self.publish_key().await?;
-        }
-        if has_rollouts {
-            return self.expect_in_children("Queued").await;
-        }
-        expect_items(&self.session.get(AUTHOR, "now").await?, 0)
     }
 
     async fn expect_in_children(&mut self, state: &str) -> anyhow::Result<()> {

@@ -22,7 +22,7 @@ const ROUND_TIME: Duration = Duration::from_millis(150);
 /// How long the unrelated client writes to each node.
 const BYSTANDER_TIME: Duration = Duration::from_secs(2);
 
-pub(super) const SCENARIOS: [Scenario; 12] = [
+pub(super) const SCENARIOS: [Scenario; 11] = [
     Scenario::tenfold("read-rollout-40", Work::ReadRollout, 4),
     Scenario::tenfold("read-rollout-60", Work::ReadRollout, 6),
     Scenario::tenfold("abort", Work::Abort, 4),
@@ -35,12 +35,6 @@ pub(super) const SCENARIOS: [Scenario; 12] = [
     // A publisher is offered to promote a queued change, and to undo a running one.
     Scenario::now_against_viewer("now-queued", false),
     Scenario::now_against_viewer("now-running", true),
-    Scenario {
-        name: "parent-publish",
-        light: (Work::PublishInParent { has_rollouts: false }, 3_000),
-        heavy: (Work::PublishInParent { has_rollouts: true }, 3_000),
-        runs_per_round: 1,
-    },
 ];
 
 #[derive(Clone, Copy)]
@@ -48,8 +42,6 @@ pub(super) struct Scenario {
     pub(super) name: &'static str,
     light: (Work, usize),
     heavy: (Work, usize),
-    /// Limits work that adds to the backlog, so that a faster node does not get a larger one.
-    runs_per_round: usize,
 }
 
 /// Each pair has the light case first.
@@ -71,7 +63,6 @@ impl Scenario {
             name,
             light: (work, size),
             heavy: (work, size * 10),
-            runs_per_round: usize::MAX,
         }
     }
 
@@ -92,7 +83,6 @@ impl Scenario {
                 },
                 100,
             ),
-            runs_per_round: usize::MAX,
         }
     }
 
@@ -102,16 +92,14 @@ impl Scenario {
         let mut heavy = Box::pin(Case::start(self.heavy, binary, &dir.path().join("heavy"))).await?;
         let mut runs = [Runs::default(), Runs::default()];
         for _ in 0..ROUNDS {
-            light.repeat(ROUND_TIME, self.runs_per_round, &mut runs[0]).await?;
-            heavy.repeat(ROUND_TIME, self.runs_per_round, &mut runs[1]).await?;
+            light.repeat(ROUND_TIME, &mut runs[0]).await?;
+            heavy.repeat(ROUND_TIME, &mut runs[1]).await?;
         }
         let peak_memory_kib = [light.peak_memory_kib(), heavy.peak_memory_kib()];
 
         // These writes come last, so that they count towards neither CPU time nor memory.
         let idle = light.write_while_idle().await?;
-        let busy = heavy
-            .write_while_busy(self.runs_per_round.saturating_mul(ROUNDS))
-            .await?;
+        let busy = heavy.write_while_busy().await?;
         let interval = median(idle.clone());
         Ok(Comparison {
             name: self.name,
@@ -165,12 +153,12 @@ impl Case {
     }
 
     /// Does the work at least once, and adds each measurement to `runs`.
-    async fn repeat(&mut self, time: Duration, max_runs: usize, runs: &mut Runs) -> anyhow::Result<()> {
+    async fn repeat(&mut self, time: Duration, runs: &mut Runs) -> anyhow::Result<()> {
         // The node may have closed the connection during the other node's turn.
         self.backlog.session = Session::open(&self.node.http[0], &self.issuer).await?;
         let process = &self.node.processes()[0];
         let deadline = Instant::now() + time;
-        for _ in 0..max_runs {
+        loop {
             let before = CpuReading::take(process)?;
             let started = Instant::now();
             let answer = self.backlog.perform().await?;
@@ -178,10 +166,9 @@ impl Case {
             runs.cpu_times.push(CpuReading::take(process)?.since(&before));
             self.backlog.check_and_reset(&answer).await?;
             if Instant::now() >= deadline {
-                break;
+                return Ok(());
             }
         }
-        Ok(())
     }
 
     fn peak_memory_kib(&self) -> u64 {
@@ -196,10 +183,10 @@ impl Case {
         bystander.stop(&[period]).await
     }
 
-    async fn write_while_busy(&mut self, max_runs: usize) -> anyhow::Result<Vec<Duration>> {
+    async fn write_while_busy(&mut self) -> anyhow::Result<Vec<Duration>> {
         let bystander = Bystander::start(&self.node).await?;
         let mut runs = Runs::default();
-        self.repeat(BYSTANDER_TIME, max_runs, &mut runs).await?;
+        self.repeat(BYSTANDER_TIME, &mut runs).await?;
         bystander
             .stop(&runs.spans)
             .await

@@ -1,6 +1,5 @@
 //! Liveness and readiness probes, metrics, and the `OpenAPI` document.
 
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
@@ -63,11 +62,11 @@ pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
         has_heard_from_leader: app.reader.state_age().is_some(),
     };
     let mut reason = raft_not_ready_reason(&app.raft, startup);
-    if reason.is_none() && !app.has_preloaded_marks.load(Ordering::Relaxed) {
-        reason = Some("this node is still reading its schemas");
-    }
     if app.reader.is_behind_since_start() {
         reason = Some("the other nodes have a leader that this node has not caught up with");
+    }
+    if reason.is_none() && !app.preloaded_marks.has_caught_up(state) {
+        reason = Some("this node is still reading its schemas");
     }
     if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed_index()) {
         reason = Some("the disk of this node is stalled, and the other nodes continue without it");

@@ -1,6 +1,7 @@
 //! The operator's API on the internal port. Most handlers only convert a request body to a command and its outcome to a
 //! response; the state machine makes the decisions.
 
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use axum::body::Body;
@@ -14,7 +15,7 @@ use confman_api::publish_request::PublishRequestView;
 use confman_api::target;
 use confman_core::causes::with_causes;
 use confman_core::ids::{NamespacePath, RequestId};
-use confman_core::namespace::{Claim, ConfigNamespace};
+use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
 use confman_core::proposal::{
@@ -163,18 +164,17 @@ pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> R
 /// object `object`.
 pub async fn list_namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, object) = (ctx.parameter("namespace"), ctx.parameter("object"));
-    let is_claimant = |claim: &Claim| {
-        let claimant = (claim.kubernetes_namespace.as_str(), claim.name.as_str());
-        object.and_then(|object| object.split_once('/')) == Some(claimant)
-    };
-    let is_selected = |namespace: &&ConfigNamespace| {
-        let is_unfiltered = path.is_none() && object.is_none();
-        is_unfiltered || path == Some(namespace.path.as_str()) || namespace.claim.as_ref().is_some_and(is_claimant)
-    };
     app.read_barrier().await?;
-    let namespaces = app.reader.state().namespaces();
-    let found = namespaces.values().map(AsRef::as_ref).filter(is_selected);
-    items_response(found.collect::<Vec<_>>())
+    app.reader.state().read(|view| {
+        let namespaces = view.namespaces();
+        if path.is_none() && object.is_none() {
+            return items_response(namespaces.values().map(AsRef::as_ref).collect::<Vec<_>>());
+        }
+        let claimed = object.map(|object| view.claimed_namespaces(object)).unwrap_or_default();
+        let selected: BTreeSet<&str> = claimed.iter().map(NamespacePath::as_str).chain(path).collect();
+        let found = selected.into_iter().filter_map(|path| namespaces.get(path));
+        items_response(found.map(AsRef::as_ref).collect::<Vec<&ConfigNamespace>>())
+    })
 }
 
 pub async fn release_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {

@@ -24,7 +24,6 @@ use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
 use confman_core::schema_text::load_referenced;
 use confman_core::state::{StateView as _, StoredSchema};
 use confman_core::warning::Warning;
-use confman_store::SnapshotView;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 
@@ -32,7 +31,7 @@ use self::subresource::Subresource;
 use super::schemas;
 use super::write::{self, AcceptedWrite, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed, lineage};
-use crate::auth::subtree::{Subtrees, readable_bindings};
+use crate::auth::subtree::readable_bindings;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
@@ -58,10 +57,8 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let after = cursor::decode(ctx)?;
     let actor = ctx.authenticated()?;
     let read_point = app.wait_for_consistency(ctx, |_| true).await?;
-    let namespaces = app.reader.state().namespaces();
+    let (namespaces, subtrees) = app.readable_subtrees(actor);
     let is_later = |path: &&NamespacePath| after.as_deref().is_none_or(|after| path.as_str() > after);
-    let find_subtrees = |view: &SnapshotView<'_>| Subtrees::allowing(view, actor, Action::ReadPublished);
-    let subtrees = app.reader.state().read(find_subtrees);
     let mut readable = subtrees
         .namespaces(&namespaces)
         .map(|namespace| &namespace.path)

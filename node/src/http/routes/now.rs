@@ -268,7 +268,7 @@ impl Collector<'_, '_> {
         let mut items = Vec::new();
         let mut ids = Vec::new();
         for root in self.subtrees.roots() {
-            ids.extend(view.expiring_ids_in_subtree(root)?);
+            ids.extend(view.expiring_ids_in_subtree(root));
         }
         for id in ids {
             if let Some(request) = view.request(&id)?

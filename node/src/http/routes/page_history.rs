@@ -78,7 +78,8 @@ impl<'a, 'v> PageHistory<'a, 'v> {
     pub(super) fn activations_of(&mut self, standby: &PublishRequest) -> Result<Vec<RequestId>, ReadError> {
         if self.searched_for_activations.insert(standby.namespace.clone()) {
             for id in self.view.expiring_ids_in(&standby.namespace)? {
-                if let Some(request) = self.view.request(&id)?.filter(|request| request.activates().is_some()) {
+                let expiring = self.view.request(&id)?.filter(PublishRequest::awaits_expiry);
+                if let Some(request) = expiring.filter(|request| request.activates().is_some()) {
                     self.activations.entry(switch_of(&request)).or_default().push(id);
                 }
             }

@@ -4,15 +4,12 @@ use axum::body::Body;
 use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_api::whoami::{CredentialKind, RoleView, WhoamiView};
-use confman_core::access::Action;
 use confman_core::principal::PrincipalKind;
-use confman_store::SnapshotView;
 use http::Response;
 
 use crate::auth::access::strongest_role;
 use crate::auth::credential::Credential;
 use crate::auth::jws::Token;
-use crate::auth::subtree::Subtrees;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext};
 use crate::http::response::reply;
@@ -20,9 +17,7 @@ use crate::http::response::reply;
 /// Returns the caller's identity, credential, expiry and strongest role in each namespace.
 pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let caller = ctx.authenticated()?;
-    let namespaces = app.reader.state().namespaces();
-    let find_subtrees = |view: &SnapshotView<'_>| Subtrees::allowing(view, caller, Action::ReadPublished);
-    let subtrees = app.reader.state().read(find_subtrees);
+    let (namespaces, subtrees) = app.readable_subtrees(caller);
     let roles = subtrees.namespaces(&namespaces).filter_map(|namespace| {
         Some(RoleView {
             namespace: namespace.path.clone(),

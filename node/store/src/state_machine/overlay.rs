@@ -399,6 +399,7 @@ impl View<Overlay> {
             changes_open_requests,
             ..
         } = self.0;
+        base.newest_expiring.store(Arc::new(indexes.expiring_requests.clone()));
         crash_point::reach("apply-before-write");
         base.generation.write_rows(rows)?;
         crash_point::reach("apply-after-write");
@@ -407,6 +408,7 @@ impl View<Overlay> {
             namespaces: base.namespaces.after(namespaces, applied.last_index()),
             cluster,
             indexes,
+            newest_expiring: Arc::clone(&base.newest_expiring),
             api_keys: if changes_api_keys {
                 Arc::default()
             } else {

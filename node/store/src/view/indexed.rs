@@ -26,6 +26,11 @@ impl SnapshotView<'_> {
         actor.subjects().flat_map(|subject| rules.get(subject))
     }
 
+    /// Lists the namespaces that are claimed by the `ConfigNamespace` `object`, given as `NAMESPACE/NAME`.
+    pub fn claimed_namespaces(&self, object: &str) -> Vec<NamespacePath> {
+        self.0.indexes().claims.get(object).cloned().collect()
+    }
+
     /// Lists the stored schemas whose owner is at or below `root`.
     pub fn schemas_in_subtree(&self, root: &NamespacePath) -> Vec<SchemaReference> {
         self.0.indexes().schemas.in_subtree(root)
@@ -61,44 +66,14 @@ impl SnapshotView<'_> {
         self.0.indexes().standby_changes.in_subtree(root)
     }
 
-    /// Lists the published requests at and below `root` that have yet to expire. One may have ended this moment.
-    pub fn expiring_ids_in_subtree(&self, root: &NamespacePath) -> Result<Vec<RequestId>, ReadError> {
-        let mut ids = self.0.indexes().expiring_requests.in_subtree(root);
-        ids.extend(self.unindexed_expiring_ids(|path| path == root || path.is_below(root))?);
-        ids.sort();
-        Ok(ids)
+    /// Lists the published requests at and below `root` that have yet to expire. One may be starting or ending this moment.
+    pub fn expiring_ids_in_subtree(&self, root: &NamespacePath) -> Vec<RequestId> {
+        self.0.find_expiring(|expiring| expiring.in_subtree(root))
     }
 
     /// Counts the expiring requests that have ended before `now`, or that cannot be taken back.
     pub fn count_overdue_expiries(&self, now: Timestamp) -> usize {
         let times = self.0.indexes().overdue_from.values();
         times.filter(|from| **from < now).count()
-    }
-
-    /// Lists the expiring requests in the `wanted` namespaces that this view has, and the indexes lack so far. Without
-    /// them, a temporary value would pass for a permanent one.
-    pub(super) fn unindexed_expiring_ids(
-        &self,
-        wanted: impl Fn(&NamespacePath) -> bool,
-    ) -> Result<Vec<RequestId>, ReadError> {
-        let cell = &self.0.unindexed_expiring;
-        if cell.get().is_none() {
-            drop(cell.set(self.load_unindexed_expiring()?));
-        }
-        let found = cell.get().into_iter().flatten().filter(|(path, _)| wanted(path));
-        Ok(found.map(|(_, id)| id.clone()).collect())
-    }
-
-    fn load_unindexed_expiring(&self) -> Result<Vec<(NamespacePath, RequestId)>, ReadError> {
-        let mut found = Vec::new();
-        if !self.has_newer_rows()? {
-            return Ok(found);
-        }
-        for id in self.list_expiring_request_ids()? {
-            if !self.0.indexes().overdue_from.contains_key(&id) {
-                found.extend(self.request(&id)?.map(|request| (request.namespace, id)));
-            }
-        }
-        Ok(found)
     }
 }

@@ -28,7 +28,8 @@ pub struct RequestSources<'a> {
     pub subtrees: &'a [NamespacePath],
     /// Whether only the open requests of `subtrees` are listed.
     pub only_open: bool,
-    /// Single namespaces, of which only the open requests are listed.
+    /// Single namespaces, of which only the open requests are listed. Those that are left out of the page cost only their
+    /// bytes, so that they cannot displace the requests of `subtrees`.
     pub namespaces: &'a [NamespacePath],
 }
 
@@ -154,8 +155,14 @@ impl SnapshotView<'_> {
                 self.add_candidates(root, sources.only_open, Some(&position), &mut candidates)?;
             }
             let (request, bytes) = self.load_indexed_request(position.1.as_str().as_bytes())?;
-            budget.consume(bytes);
-            items.extend(keep(request));
+            let is_in_subtree = !sources.namespaces.contains(&request.namespace);
+            let kept = keep(request);
+            if is_in_subtree || kept.is_some() {
+                budget.consume(bytes);
+            } else {
+                budget.bytes = budget.bytes.saturating_sub(bytes);
+            }
+            items.extend(kept);
             last = Some(position);
         }
         let next = last.filter(|_| !candidates.is_empty());

@@ -73,10 +73,9 @@ impl Snapshot for SnapshotView<'_> {
     }
 
     fn expiring_ids_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, ReadError> {
-        let mut ids = self.unindexed_expiring_ids(|path| path == namespace)?;
-        ids.extend(self.0.state.indexes.expiring_requests.get(namespace).cloned());
-        ids.sort();
-        Ok(ids)
+        Ok(self
+            .0
+            .find_expiring(|expiring| expiring.get(namespace).cloned().collect()))
     }
 
     fn schema_changes(&self) -> Option<&SchemaChanges> {

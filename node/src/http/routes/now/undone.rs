@@ -15,14 +15,16 @@ use super::{Collector, MAX_KEYS, new_item};
 use crate::time::now;
 
 const LISTED_FOR_MILLIS: i64 = 60 * 60 * 1000;
-/// How many of the latest events in the caller's subtrees are searched.
+/// How many of the latest events are searched in each of the caller's subtrees.
 const MAX_EVENTS: usize = 2000;
+/// The same for all of them together.
+const MAX_TOTAL_EVENTS: usize = 5 * MAX_EVENTS;
 
 impl Collector<'_, '_> {
     pub(super) fn add_automatic_undos(&mut self) -> Result<(), ReadError> {
-        let (roots, mut by_entry) = (self.subtrees.roots(), BTreeMap::new());
-        for root in roots {
-            let is_complete = self.find_automatic_undos(root, MAX_EVENTS.div_ceil(roots.len()), &mut by_entry)?;
+        let (mut events_left, mut by_entry) = (MAX_TOTAL_EVENTS, BTreeMap::new());
+        for root in self.subtrees.roots() {
+            let is_complete = events_left > 0 && self.find_automatic_undos(root, &mut events_left, &mut by_entry)?;
             self.found.truncated |= !is_complete;
         }
 
@@ -38,11 +40,11 @@ impl Collector<'_, '_> {
         Ok(())
     }
 
-    /// Adds one item for each log entry to `items`. Returns false if `root` has more recent events than `max_events`.
+    /// Adds one item for each log entry to `items`. Returns false if `root` has too many recent events to search them all.
     fn find_automatic_undos(
         &self,
         root: &NamespacePath,
-        max_events: usize,
+        events_left: &mut usize,
         items: &mut BTreeMap<u64, NowItem>,
     ) -> Result<bool, ReadError> {
         let range = AuditRange {
@@ -50,7 +52,7 @@ impl Collector<'_, '_> {
             to: Bound::Unbounded,
             order: ScanOrder::NewestFirst,
             limit: 1,
-            walk: max_events,
+            walk: MAX_EVENTS.min(*events_left),
         };
         let oldest = now().as_millis() - LISTED_FOR_MILLIS;
         let resets = self.view.time_resets();
@@ -59,6 +61,7 @@ impl Collector<'_, '_> {
             if resets.corrected(event.position.index, event.time).as_millis() < oldest {
                 return FilterAction::End;
             }
+            *events_left -= 1;
             if event.action == AuditAction::ConfigRolledBack
                 && event.actor.principal == Principal::operator()
                 && !root.is_below(&event.resource.namespace)

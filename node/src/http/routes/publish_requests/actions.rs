@@ -492,7 +492,7 @@ fn may_wait_in_rollout(
     if !has_rollout_below {
         return Ok(false);
     }
-    for id in view.expiring_ids_in_subtree(path)? {
+    for id in view.expiring_ids_in_subtree(path) {
         if let Some(temporary) = view.request(&id)?
             && temporary.namespace.is_below(path)
             && temporary.keys().any(|key| keys.contains(key))

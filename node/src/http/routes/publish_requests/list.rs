@@ -184,14 +184,17 @@ impl RequestListQuery {
             Action::ReadPublished
         };
         let with_role = Subtrees::allowing(view, &self.actor, action);
-        let by_rule: Vec<_> = view.namespaces_with_rules_naming(&self.actor.person).collect();
+        let naming = Subtrees::new(view.namespaces_with_rules_naming(&self.actor.person));
         // No index has the closed requests that have asked for the caller from above.
-        let whole = Some(&self.subtree).filter(|_| !by_rule.is_empty() && !self.is_open_only() && !self.is_active);
-        let subtrees = Subtrees::new(with_role.roots().iter().chain(by_rule).chain(whole)).within(&self.subtree);
+        let lists_closed = !self.is_open_only() && !self.is_active;
+        let whole = Some(&self.subtree).filter(|_| lists_closed && !naming.roots().is_empty());
+        let roots = with_role.roots().iter().chain(naming.roots()).chain(whole);
+        let subtrees = Subtrees::new(roots).within(&self.subtree);
 
-        let mut ancestors = subtrees.ancestors();
-        ancestors.extend(subtrees.roots().is_empty().then(|| self.subtree.clone()));
-        ancestors.retain(|path| *path == self.subtree || path.is_below(&self.subtree));
+        let mut ancestors = naming.ancestors();
+        ancestors.insert(NamespacePath::root());
+        let wanted = Subtrees::new([&self.subtree]);
+        ancestors.retain(|path| wanted.contains(path) && !subtrees.contains(path));
         (subtrees, ancestors.into_iter().collect())
     }
 
@@ -322,7 +325,7 @@ impl RequestListQuery {
         let (subtrees, ancestors) = self.find_sources(view);
         let mut ids = Vec::new();
         for root in subtrees.roots() {
-            ids.extend(view.expiring_ids_in_subtree(root)?);
+            ids.extend(view.expiring_ids_in_subtree(root));
         }
         for ancestor in &ancestors {
             ids.extend(view.expiring_ids_in(ancestor)?);

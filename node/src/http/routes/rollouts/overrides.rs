@@ -62,7 +62,7 @@ pub(super) fn explain(
 /// A descendant with a rollout of its own tests the change itself, and one with a permanent value never gets it.
 fn find(state: &SnapshotView<'_>, owner: &NamespacePath) -> Result<Overrides, ReadError> {
     let mut overrides = Overrides::new();
-    for id in state.expiring_ids_in_subtree(owner)? {
+    for id in state.expiring_ids_in_subtree(owner) {
         let Some(request) = state.request(&id)? else { continue };
         let path = &request.namespace;
         let governing = governing_rollout(iter_ancestry(state.namespaces(), path));
