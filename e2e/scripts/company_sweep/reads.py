@@ -67,7 +67,6 @@ OF_THE_ROOT = {
     "ListRoot": ["/config"],
     "ReadIdentity": ["/admin/identity"],
     "ReadStampKeys": ["/admin/stamp-keys"],
-    "ReadersRoot": ["/readers"],
     "WatchRoot": ["/watch?recursive=true"],
 }
 OF_AN_APPLICATION = {
@@ -94,6 +93,8 @@ for table, users, grows in (
 ROWS.get("/health", "Health", (None,))
 ROWS.get("/health/ready?level=linearizable", "Ready", (None,))
 ROWS.get("/metrics", None, (None,), WHOLE_COMPANY)
+# The nodes collect the readers of the whole subtree, also to list only those of its root.
+ROWS.get("/readers", "ReadersRoot", (ADMIN,), WHOLE_COMPANY)
 ROWS.get("/readers?descendants=true", "ReadersRoot", (ADMIN,), WHOLE_COMPANY)
 ROWS.get("/namespaces/:settings", "ReadNamespace", (ADMIN,), WHOLE_COMPANY)
 ROWS.get("/audit:verify", "VerifyAudit", (ADMIN,), WHOLE_HISTORY)

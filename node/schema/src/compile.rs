@@ -63,6 +63,7 @@ impl CompileMode {
 }
 
 /// A schema's per-key rules, and the properties found by analysis.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent properties")]
 pub(super) struct SchemaSummary {
     /// Digest of the canonical text.
     pub(super) digest: Digest,

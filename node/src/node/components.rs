@@ -138,7 +138,7 @@ impl Components {
             room: disk_space,
             stats: store.stats.clone(),
             authenticator,
-            rotation: RotationTracker::with_schema_cache(store.reader.clone(), metrics.clone(), validator.schemas),
+            rotation: RotationTracker::with_validator(validator, metrics.clone()),
             metrics,
             public_places: ConcurrencyLimiter::new(),
             internal_places: ConcurrencyLimiter::new(),

@@ -13,7 +13,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{iter_lineage, schema_lineage};
 use confman_core::proposal::{Command, MarkRotationDue};
 use confman_core::state::StateView as _;
-use confman_schema::{SchemaCache, SchemaSet};
+use confman_schema::SchemaSet;
 use confman_store::{LiveRange, NamespaceMap, PageBudget, ReadError, StateReader};
 use parking_lot::RwLock;
 use tokio::sync::watch;
@@ -22,9 +22,10 @@ use tokio_util::sync::CancellationToken;
 use crate::auth::access::lineage;
 pub use crate::compat::tasks_rotation::*;
 use crate::raft::propose::Proposer;
+use crate::secrets::Secrets;
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
-use crate::validate::{compile_with_references, own_schema_text};
+use crate::validate::{Validator, compile_with_references, own_schema_text};
 
 /// Rotation periods are measured in days, so noticing an overdue value up to an hour late is acceptable.
 const SCAN_INTERVAL: Duration = Duration::from_hours(1);
@@ -49,7 +50,7 @@ pub struct RotationTracker {
 
 struct Inner {
     state: StateReader,
-    schemas: Arc<SchemaCache>,
+    validator: Validator,
     overdue: RwLock<BTreeMap<NamespacePath, OverdueKeys>>,
     metrics: Metrics,
 }
@@ -57,13 +58,13 @@ struct Inner {
 impl RotationTracker {
     /// Creates a tracker that reports nothing as overdue until its first scan.
     pub fn new(state: StateReader, metrics: Metrics) -> Self {
-        Self::with_schema_cache(state, metrics, Arc::default())
+        Self::with_validator(Validator::new(state, Secrets::default()), metrics)
     }
 
-    pub(crate) fn with_schema_cache(state: StateReader, metrics: Metrics, schemas: Arc<SchemaCache>) -> Self {
+    pub(crate) fn with_validator(validator: Validator, metrics: Metrics) -> Self {
         let inner = Inner {
-            state,
-            schemas,
+            state: validator.state.clone(),
+            validator,
             overdue: RwLock::default(),
             metrics,
         };
@@ -128,7 +129,9 @@ impl RotationTracker {
     fn scan_blocking(&self, at: Timestamp) -> Result<(), ReadError> {
         let namespaces = self.inner.state.namespaces();
         let mut found = BTreeMap::new();
-        for path in namespaces.keys() {
+        let Inner { state, validator, .. } = &*self.inner;
+        let may_rotate = |path: &&NamespacePath| state.read(|view| validator.may_have_rotation_rules(view, path));
+        for path in namespaces.keys().filter(may_rotate) {
             let schema_set = self.load_schema_set(&namespaces, path)?;
             if schema_set.has_rotation_rules() {
                 found.insert(path.clone(), self.overdue_keys_in(path, &schema_set, at)?);
@@ -179,7 +182,7 @@ impl RotationTracker {
             let Some(text) = state.read(|view| own_schema_text(view, namespace))? else {
                 continue;
             };
-            match state.read(|view| compile_with_references(&self.inner.schemas, view, &text))? {
+            match state.read(|view| compile_with_references(&self.inner.validator.schemas, view, &text))? {
                 Ok(schema) => schemas.push((schema, namespace.schema_bound_at)),
                 Err(error) => tracing::warn!(namespace = %namespace.path, %error, "a schema cannot be used"),
             }

@@ -95,8 +95,8 @@ fn stored_keys() -> Vec<ConfigKey> {
 /// Checks every namespace, and returns which keys of the root are secret.
 fn check<V: Snapshot>(validator: &confman_validate::Validator, view: &V) -> Vec<bool> {
     let secrets_of = |owner: &NamespacePath| {
-        let compiled = validator.secret_schemas(view, owner).ok().expect("valid schemas");
-        let marked = validator.marked_keys_in(view, owner).ok().expect("valid schemas");
+        let compiled = validator.secret_schemas(view, owner).expect("valid schemas");
+        let marked = validator.marked_keys_in(view, owner).expect("valid schemas");
         let is_secret = |key: &ConfigKey| {
             let expected = compiled.key_rules(key.as_str()).is_masked();
             assert_eq!(marked.contains(key), expected, "{key} in {owner}");

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::ConfigNamespace;
-use confman_core::snapshot::Snapshot;
+use confman_core::namespace::{ConfigNamespace, schema_lineage};
+use confman_core::snapshot::{Snapshot, iter_ancestry};
 use confman_schema::{KeyReach, SchemaSet, SecretMarks};
 use parking_lot::RwLock;
 
@@ -18,6 +18,7 @@ pub(super) struct BindingSummary {
     pub(super) marks: Option<Arc<SecretMarks>>,
     /// `None` if it can concern any key.
     pub(super) reach: Option<Arc<KeyReach>>,
+    has_rotation_rules: bool,
 }
 
 /// Each summary has the revision of its namespace.
@@ -41,6 +42,14 @@ impl OnMiss {
 }
 
 impl Validator {
+    /// Returns false only if no schema that applies to `path` has a rotation period.
+    pub fn may_have_rotation_rules<V: Snapshot>(&self, view: &V, path: &NamespacePath) -> bool {
+        schema_lineage(iter_ancestry(view.namespaces(), path)).any(|namespace| {
+            let summary = self.binding_summary(view, namespace, OnMiss::Load).ok();
+            summary.is_none_or(|summary| summary.has_rotation_rules)
+        })
+    }
+
     /// `namespace` must be as `view` has it.
     pub(super) fn binding_summary<V: Snapshot>(
         &self,
@@ -58,11 +67,12 @@ impl Validator {
             return Ok(BindingSummary::default());
         };
         let schema = self.compile_supported(view, &text)?;
+        let reach = schema.key_reach();
+        let set = SchemaSet::from_bindings([(schema, namespace.schema_bound_at)]);
         let summary = BindingSummary {
-            reach: schema.key_reach(),
-            marks: SchemaSet::from_bindings([(schema, namespace.schema_bound_at)])
-                .secret_marks()
-                .pop(),
+            marks: set.secret_marks().pop(),
+            reach,
+            has_rotation_rules: set.has_rotation_rules(),
         };
 
         let (mut summaries, existing) = (self.summaries.write(), view.namespaces());
