@@ -88,6 +88,12 @@ impl SchemaCache {
         self.schemas.get(&digest)
     }
 
+    /// Frees the schemas that nobody holds. They are compiled again when they are needed.
+    pub fn clear(&self) {
+        self.schemas.clear();
+        self.validators.clear();
+    }
+
     pub fn len(&self) -> usize {
         self.schemas.len()
     }

@@ -20,7 +20,6 @@ use super::documents::{self, OfflineRetriever, ROOT_URI, SchemaDocument};
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::ineffective::IneffectiveKeywords;
 use super::instrument::{COMPILE_COST_KEYWORD, CompileCounter, NoOpKeyword, SubschemaCosts};
-use super::key_reach::names_all_its_keys;
 use super::measure::regex_bytes;
 use super::metered::{MeteredJson, MeteredNode};
 use super::outline::Outline;
@@ -335,7 +334,7 @@ impl Analysis {
             has_independent_keys: !root_subschemas.iter().any(|index| relates_keys(index, &["required"])),
             names_all_its_keys: root_subschemas
                 .iter()
-                .all(|index| names_all_its_keys(graph.subschemas[*index].json)),
+                .all(|index| vocabulary::names_all_its_keys(graph.subschemas[*index].json)),
             cluster_version: if is_version_one { 1 } else { 2 },
             has_content: reachable
                 .iter()

@@ -6,25 +6,9 @@
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use confman_formats::spring::file_stem;
-use serde_json::Value;
 
 use super::compile::SchemaSummary;
 use super::key_names::{is_folder_entry, normalize};
-
-/// The keywords about a whole namespace that say nothing about a key which they do not name.
-const NAMING_KEYWORDS: [&str; 11] = [
-    "$comment",
-    "$defs",
-    "$id",
-    "$ref",
-    "$schema",
-    "allOf",
-    "definitions",
-    "description",
-    "properties",
-    "required",
-    "title",
-];
 
 /// Hashes of the settings that a schema names. A collision only means that the schema is compiled.
 pub struct KeyReach {
@@ -70,18 +54,6 @@ impl KeyReach {
     pub const fn is_property_only(&self) -> bool {
         self.is_property_only
     }
-}
-
-/// Whether the `subschema` of a whole namespace concerns only the keys that it names.
-pub(super) fn names_all_its_keys(subschema: &Value) -> bool {
-    let is_harmless = |(keyword, value): (&String, &Value)| match keyword.as_str() {
-        "type" => value == "object",
-        "additionalProperties" => value == true,
-        other => NAMING_KEYWORDS.contains(&other),
-    };
-    subschema
-        .as_object()
-        .is_some_and(|members| members.iter().all(is_harmless))
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "any half of a hash will do")]

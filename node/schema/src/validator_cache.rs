@@ -106,6 +106,10 @@ impl ValidatorCache {
         })
     }
 
+    pub(super) fn clear(&self) {
+        self.validators.clear();
+    }
+
     /// Runs `work`, which may take about 100 MB, while no other such work runs. Blocks the thread.
     pub(super) fn run_exclusive<T: Send>(&self, work: impl Fn() -> T + Sync) -> T {
         let _guard = Stopwatch::pause(|| self.exclusive.lock().unwrap_or_else(PoisonError::into_inner));

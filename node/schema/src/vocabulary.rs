@@ -90,3 +90,30 @@ pub(super) const CROSS_KEY_KEYWORDS: [&str; 13] = [
     "required",
     "unevaluatedProperties",
 ];
+
+/// The keywords about a whole namespace that say nothing about a key which they do not name.
+const NAMING_KEYWORDS: [&str; 11] = [
+    "$comment",
+    "$defs",
+    "$id",
+    "$ref",
+    "$schema",
+    "allOf",
+    "definitions",
+    "description",
+    "properties",
+    "required",
+    "title",
+];
+
+/// Whether the `subschema` of a whole namespace concerns only the keys that it names.
+pub(super) fn names_all_its_keys(subschema: &serde_json::Value) -> bool {
+    let is_harmless = |(keyword, value): (&String, &serde_json::Value)| match keyword.as_str() {
+        "type" => value == "object",
+        "additionalProperties" => value == true,
+        other => NAMING_KEYWORDS.contains(&other),
+    };
+    subschema
+        .as_object()
+        .is_some_and(|members| members.iter().all(is_harmless))
+}

@@ -55,6 +55,10 @@ impl Preloaded {
                 tracing::warn!(%owner, error = with_causes(&error), "it is not known which keys are secret");
             }
         }
+        // A pass over all namespaces fills the cache with schemas that nobody has asked for.
+        if owners.len() > 1 {
+            validator.schemas.clear();
+        }
         *self.index.lock() = index;
     }
 }

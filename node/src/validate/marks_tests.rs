@@ -6,6 +6,7 @@ use confman_core::proposal::DeleteNamespace;
 use confman_core::publish_request::Decision;
 use confman_core::snapshot::Snapshot;
 use confman_core::state::StateView as _;
+use confman_store::Store;
 use confman_testing::builders::{UNREVIEWED, caller, http_review_command, key, path, put_namespace_command, settings};
 use confman_testing::world::World;
 use proptest::prelude::*;
@@ -62,7 +63,18 @@ fn step() -> impl Strategy<Value = Step> {
     )
 }
 
-fn apply(world: &mut World, (at, change): &Step) {
+/// Validates `command` as a leader would, and applies it in memory and in the store.
+async fn propose(world: &mut World, store: &mut Store, mut command: Command) {
+    catch_up(store, world).await;
+    let leader = Validator::new(store.reader.clone(), Secrets::default());
+    if leader.prepare(&mut command).is_ok() {
+        // Some steps are refused, such as deleting a namespace with descendants.
+        drop(world.apply(command));
+    }
+    catch_up(store, world).await;
+}
+
+async fn apply(world: &mut World, store: &mut Store, (at, change): &Step) {
     let root: Actor = caller("root");
     let command = match change {
         Some((schema, inherit)) => {
@@ -79,12 +91,11 @@ fn apply(world: &mut World, (at, change): &Step) {
             expected_revision: None,
         }),
     };
-    // A namespace with descendants is not deleted.
-    drop(world.apply(command));
+    propose(world, store, command).await;
     for id in world.state.open_requests().expect("memory is readable") {
         let statement = world.review_statement("ruth", id.as_str(), Decision::Approve);
         let approval = http_review_command(id.as_str(), caller("ruth"), &statement);
-        world.apply(approval).expect("a second admin approves");
+        propose(world, store, approval).await;
     }
 }
 
@@ -128,8 +139,7 @@ fn marks_agree_with_the_compiled_schemas_after_any_change() {
         let [of_store, of_memory] = [(); 2].map(|()| Validator::new(store.reader.clone(), Secrets::default()));
         let mut last = None;
         for (step, is_read) in &steps {
-            apply(&mut world, step);
-            runtime.block_on(catch_up(&mut store, &world));
+            runtime.block_on(apply(&mut world, &mut store, step));
             if !is_read {
                 continue;
             }
@@ -158,20 +168,17 @@ fn marks_agree_with_the_compiled_schemas_after_any_change() {
 async fn change_of_one_team_keeps_what_is_cached_for_the_others() {
     let (mut world, (_dir, mut store)) = (World::with_floor(UNREVIEWED), temp_store());
     let marking = |name: &str| Some((Some(json!({"properties": {name: {"x-confman-sensitive": true}}})), true));
-    apply(&mut world, &("/a", marking("token")));
-    apply(&mut world, &("/d", marking("pin")));
-    catch_up(&mut store, &world).await;
+    apply(&mut world, &mut store, &("/a", marking("token"))).await;
+    apply(&mut world, &mut store, &("/d", marking("pin"))).await;
     let (validator, own) = (Validator::new(store.reader.clone(), Secrets::default()), path("/a"));
     assert!(!validator.marked_keys(&path("/")).await.contains(&key("region")));
     let revision = validator.secrecy_revision_async(&own).await;
     validator.active_schemas_async(&own).await.expect("a schema");
 
-    apply(&mut world, &("/d", marking("password")));
-    catch_up(&mut store, &world).await;
+    apply(&mut world, &mut store, &("/d", marking("password"))).await;
     assert_eq!(validator.secrecy_revision_async(&own).await, revision);
     assert!(validator.cached_schemas(&store.reader.namespaces(), &own).is_some());
 
-    apply(&mut world, &("/d", marking("region")));
-    catch_up(&mut store, &world).await;
+    apply(&mut world, &mut store, &("/d", marking("region"))).await;
     assert!(validator.secrecy_revision_async(&own).await > revision);
 }

@@ -13,6 +13,7 @@ use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaBinding,
 use confman_core::principal::Principal;
 use confman_core::publish_request::PublishRequest;
 use confman_core::schema_text::find_references;
+use confman_core::snapshot::NamespaceMap;
 use confman_core::state::{SchemaUser, StoredSchema};
 use rocksdb::ReadOptions;
 use rpds::RedBlackTreeMapSync;
@@ -20,7 +21,6 @@ use rpds::RedBlackTreeMapSync;
 use self::multimap::Multimap;
 use crate::generation::{Generation, ReadError, StateRecord};
 use crate::keys::{self, Family};
-use crate::state::NamespaceMap;
 
 /// The published requests that have yet to expire, by namespace.
 pub(crate) type ExpiringRequests = Multimap<NamespacePath, RequestId>;

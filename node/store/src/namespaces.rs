@@ -8,9 +8,8 @@ use std::sync::Arc;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::schema_changes::SchemaChanges;
+use confman_core::snapshot::NamespaceMap;
 use parking_lot::Mutex;
-
-use crate::state::NamespaceMap;
 
 /// The namespaces that a batch has changed; `None` marks a deleted one.
 pub(crate) type ChangedNamespaces = BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>;

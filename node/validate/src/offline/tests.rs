@@ -175,7 +175,7 @@ fn old_binding_is_reported_and_spares_other_spellings_until_bound_again() {
     assert!(is_secret(&cluster));
     let Ok(stored) = cluster.state.namespace(&path("/a"));
     let mut old = Arc::unwrap_or_clone(stored.expect("a namespace"));
-    old.schema_bound_at.0 = None;
+    (old.schema_bound_at.0, old.revision) = (None, 0);
     cluster.state.commit(vec![Change::PutNamespace(Box::new(old))]);
     assert!(!is_secret(&cluster));
 
@@ -246,7 +246,7 @@ fn spring_files_are_checked_and_an_old_binding_warns() {
 
     let Ok(stored) = cluster.state.namespace(&path("/a"));
     let mut old = Arc::unwrap_or_clone(stored.expect("a namespace"));
-    old.schema_bound_at.0 = Some(5);
+    (old.schema_bound_at.0, old.revision) = (Some(5), 0);
     cluster.state.commit(vec![Change::PutNamespace(Box::new(old))]);
     assert!(cluster.schema_warnings(&path("/a")).is_empty());
     let report = put(&mut cluster, "a", "application.yml", "port: 101").expect("an old binding");
