@@ -416,6 +416,13 @@ bench-cost: prepare ## Measure idle API calls, pod creation, undo time and memor
 	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(TUNING)))" \
 	cargo test --workspace --locked --quiet --test admission -- --ignored --nocapture bench_cost
 
+.PHONY: bench-history
+bench-history: prepare ## Measure what finished requests and an outage cost the operator (TEAMS=1000 REQUESTS=50000; tuning build, or CONFMAN_BINARIES=DIR)
+	@$(if $(CONFMAN_BINARIES),,$(STEP) "tuning build" cargo build --workspace --profile tuning --locked --bin confman-node --bin confman-operator)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(TUNING)))" \
+	cargo test --workspace --locked --quiet --test admission -- --ignored --nocapture bench_history
+
 .PHONY: bench-sweep
 bench-sweep: prepare ## Compare the CPU time of one team's jobs in a usual and a tenfold company (SIZES=200,2000 ONLY=SUBSTRING,... KEEP=DIR; tuning build, or CONFMAN_BINARIES=DIR)
 	@$(if $(CONFMAN_BINARIES),,$(STEP) "tuning build" cargo build --workspace --profile tuning --locked --bin confman-node)

@@ -4059,7 +4059,7 @@ spec:
                 type: object
               delegations:
                 description: |-
-                  Which other Kubernetes namespaces may manage which config namespaces: at most 256. After bootstrap, only a root
+                  Which other Kubernetes namespaces may manage which config namespaces: at most 4,096. After bootstrap, only a root
                   admin can change the list, and an addition needs another root admin's approval. Default: only the cluster's own
                   Kubernetes namespace.
                 items:
@@ -4084,7 +4084,7 @@ spec:
                   - kubernetesNamespace
                   - paths
                   type: object
-                maxItems: 256
+                maxItems: 4096
                 type: array
                 x-kubernetes-list-map-keys:
                 - kubernetesNamespace
@@ -5751,6 +5751,29 @@ spec:
               reviews: []
             description: The observed state of a cluster.
             properties:
+              archiveCheck:
+                description: |-
+                  The last comparison of the finished `PublishRequest` objects with the nodes. It is repeated daily, and after an
+                  erasure or a restore.
+                nullable: true
+                properties:
+                  clusterId:
+                    description: The cluster's ID at that time. A restore changes it.
+                    maxLength: 64
+                    type: string
+                  purgeIndex:
+                    description: The check covered every erasure up to this log index.
+                    format: int64
+                    nullable: true
+                    type: integer
+                  time:
+                    description: When the check began, in RFC 3339 format.
+                    maxLength: 64
+                    type: string
+                required:
+                - clusterId
+                - time
+                type: object
               clusterId:
                 description: ID of the cluster, as recorded in its Raft log at bootstrap.
                 maxLength: 64
@@ -6643,6 +6666,11 @@ spec:
               reviews: []
             description: 'The observed state of a request: its reviews, and its progress as recorded in the Raft log.'
             properties:
+              archived:
+                description: |-
+                  True once nothing more is expected to happen to the request, so that the operator no longer watches it. The
+                  field selector `status.archived!=true` lists the others.
+                type: boolean
               autoUndo:
                 description: 'Whether reviewers approve an automatic undo: `spec.autoUndo`, or the namespace''s default.'
                 nullable: true
@@ -7158,6 +7186,8 @@ spec:
           rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, r.decision != ''Withdraw'' || r.reviewer == self.spec.requestedBy.username)'
         - message: nobody reviews a request that was made on their own behalf
           rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, r.decision in [''Withdraw'', ''Publish'', ''Undo''] || !(r.reviewer in self.spec.onBehalfOf))'
+    selectableFields:
+    - jsonPath: .status.archived
     served: true
     storage: true
     subresources:

@@ -17,7 +17,7 @@ use crate::namespace::PendingGovernance;
 use crate::network::NetworkSettings;
 use crate::operation::{NodeLimits, ObjectMetadata, Observability, Placement, RaftSettings, Volumes, WebhookSettings};
 use crate::publish_request::{RefusedReview, Review};
-use crate::requests::Requests;
+use crate::requests::{ArchiveCheck, Requests};
 use crate::rollout::Prometheus;
 use crate::schema;
 use crate::summary::StatusSummary;
@@ -102,12 +102,12 @@ pub struct ConfmanClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub identity: Option<Identity>,
-    /// Which other Kubernetes namespaces may manage which config namespaces: at most 256. After bootstrap, only a root
+    /// Which other Kubernetes namespaces may manage which config namespaces: at most 4,096. After bootstrap, only a root
     /// admin can change the list, and an addition needs another root admin's approval. Default: only the cluster's own
     /// Kubernetes namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["kubernetesNamespace"]))]
-    #[garde(length(max = 256), dive)]
+    #[garde(length(max = 4096), dive)]
     pub delegations: Vec<Delegation>,
     /// The persistent volume of each node.
     #[serde(default)]
@@ -382,6 +382,10 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub server_ca_digest: Option<String>,
+    /// The last comparison of the finished `PublishRequest` objects with the nodes. It is repeated daily, and after an
+    /// erasure or a restore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive_check: Option<ArchiveCheck>,
     /// A change that loosens `rootAdmins`, `identity` or `delegations` and awaits another root admin's approval. The
     /// previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]

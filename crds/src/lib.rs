@@ -85,7 +85,7 @@ pub use publish_request::{
     RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Undone, Violation, Warning,
 };
 pub use reader_rollout::{PendingChange, PromoteMode, ReaderProgress, ReaderRollout, ReaderStage, UnusedKeys};
-pub use requests::Requests;
+pub use requests::{ArchiveCheck, Requests, UNARCHIVED_REQUESTS};
 pub use review_rules::{ApproverRule, PullRequestSource, PullRequestStatus};
 pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadRef};
 pub use rollout_status::{

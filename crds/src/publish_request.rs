@@ -28,6 +28,7 @@ with_terms! {
         status = "PublishRequestStatus",
         shortname = "cpr",
         category = "confman",
+        selectable = ".status.archived",
         printcolumn = r#"{"name":"Namespace","type":"string","jsonPath":".spec.namespaceRef.name"}"#,
         printcolumn = r#"{"name":"Key","type":"string","jsonPath":".spec.key"}"#,
         printcolumn = r#"{"name":"State","type":"string","jsonPath":".status.summary.state"}"#,
@@ -310,6 +311,10 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub state: Option<String>,
+    /// True once nothing more is expected to happen to the request, so that the operator no longer watches it. The
+    /// field selector `status.archived!=true` lists the others.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub archived: bool,
     /// Digest of the cluster, path, key, operation, value, base version, and publishing options. A review
     /// must give it as `reviewedDigest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,10 +1,28 @@
-//! Cluster-wide settings for cleaning up finished `PublishRequest` objects.
+//! What a cluster does with finished `PublishRequest` objects: the operator archives them, and may delete them.
 
 use std::time::Duration;
 
 use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// The field selector for the `PublishRequest`s that are not archived. A CRD before release 0.9 refuses it with 400.
+pub const UNARCHIVED_REQUESTS: &str = "status.archived!=true";
+
+/// The last time that the operator compared a cluster's finished `PublishRequest` objects with the nodes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ArchiveCheck {
+    /// When the check began, in RFC 3339 format.
+    #[schemars(length(max = 64))]
+    pub time: String,
+    /// The cluster's ID at that time. A restore changes it.
+    #[schemars(length(max = 64))]
+    pub cluster_id: String,
+    /// The check covered every erasure up to this log index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purge_index: Option<i64>,
+}
 
 /// Cleanup of a cluster's finished `PublishRequest` objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]

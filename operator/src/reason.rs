@@ -36,7 +36,8 @@ pub(crate) enum Reason {
     RolloutBlocked, RolloutFailed, Replaced, Undone,
     // Rejections by the nodes that the operator acts on.
     NewerClusterVersion, NotDelegated, RolloutRefused, StaleGovernanceStamp, StampKeyExpired, UnknownStampKey,
-    ValidationFailed, PlainSecretInObject, LooseningNeedsApproval, KeyNotFound, KeyInherited,
+    ValidationFailed, PlainSecretInObject, LooseningNeedsApproval, KeyNotFound, KeyInherited, VerdictOutdated,
+    NotSealed,
     /// An unknown code, from a node or a stored status. Only parsing creates this variant, so it never duplicates a
     /// named one.
     #[strum(default)]
@@ -47,6 +48,22 @@ impl Reason {
     pub(crate) fn with(&self, message: impl Into<String>) -> Cause {
         let (reason, message) = (self.clone(), message.into());
         Cause { reason, message }
+    }
+
+    /// Whether a refusal for this reason can go away without any event in the cluster's change stream, such as with time.
+    pub(crate) const fn can_clear_unseen(&self) -> bool {
+        matches!(
+            self,
+            Self::Frozen
+                | Self::InvalidStamp
+                | Self::NewerClusterVersion
+                | Self::NodeRefused
+                | Self::NotSealed
+                | Self::RolloutRefused
+                | Self::StampKeyExpired
+                | Self::UnknownStampKey
+                | Self::VerdictOutdated
+        )
     }
 }
 

@@ -13,6 +13,8 @@ pub(crate) mod deletion;
 pub mod guards;
 pub(crate) mod kube_config;
 pub mod lease;
+pub(crate) mod outages;
+pub(crate) mod pages;
 pub mod patch;
 pub(crate) mod prometheus;
 pub mod rate_limit;

@@ -1,8 +1,11 @@
 //! Background tasks that run alongside the controllers.
 
 mod abandoned_copies;
+mod archive_check;
 pub mod expiry;
+mod finished_requests;
 pub mod follow;
 mod guards;
 mod port_forward;
+mod request_list;
 pub mod sweep;

@@ -389,7 +389,7 @@ spec:
                 type: object
               delegations:
                 description: |-
-                  Which other Kubernetes namespaces may manage which config namespaces: at most 256. After bootstrap, only a root
+                  Which other Kubernetes namespaces may manage which config namespaces: at most 4,096. After bootstrap, only a root
                   admin can change the list, and an addition needs another root admin's approval. Default: only the cluster's own
                   Kubernetes namespace.
                 items:
@@ -414,7 +414,7 @@ spec:
                   - kubernetesNamespace
                   - paths
                   type: object
-                maxItems: 256
+                maxItems: 4096
                 type: array
                 x-kubernetes-list-map-keys:
                 - kubernetesNamespace
@@ -2081,6 +2081,29 @@ spec:
               reviews: []
             description: The observed state of a cluster.
             properties:
+              archiveCheck:
+                description: |-
+                  The last comparison of the finished `PublishRequest` objects with the nodes. It is repeated daily, and after an
+                  erasure or a restore.
+                nullable: true
+                properties:
+                  clusterId:
+                    description: The cluster's ID at that time. A restore changes it.
+                    maxLength: 64
+                    type: string
+                  purgeIndex:
+                    description: The check covered every erasure up to this log index.
+                    format: int64
+                    nullable: true
+                    type: integer
+                  time:
+                    description: When the check began, in RFC 3339 format.
+                    maxLength: 64
+                    type: string
+                required:
+                - clusterId
+                - time
+                type: object
               clusterId:
                 description: ID of the cluster, as recorded in its Raft log at bootstrap.
                 maxLength: 64

@@ -376,6 +376,11 @@ spec:
               reviews: []
             description: 'The observed state of a request: its reviews, and its progress as recorded in the Raft log.'
             properties:
+              archived:
+                description: |-
+                  True once nothing more is expected to happen to the request, so that the operator no longer watches it. The
+                  field selector `status.archived!=true` lists the others.
+                type: boolean
               autoUndo:
                 description: 'Whether reviewers approve an automatic undo: `spec.autoUndo`, or the namespace''s default.'
                 nullable: true
@@ -891,6 +896,8 @@ spec:
           rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.requestedBy) || self.status.reviews.all(r, r.decision != ''Withdraw'' || r.reviewer == self.spec.requestedBy.username)'
         - message: nobody reviews a request that was made on their own behalf
           rule: '!has(self.status) || !has(self.status.reviews) || !has(self.spec.onBehalfOf) || self.status.reviews.all(r, r.decision in [''Withdraw'', ''Publish'', ''Undo''] || !(r.reviewer in self.spec.onBehalfOf))'
+    selectableFields:
+    - jsonPath: .status.archived
     served: true
     storage: true
     subresources:

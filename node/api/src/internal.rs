@@ -239,6 +239,10 @@ pub struct NodeStatus {
     /// Whether the node serves the public API on its second port, over TLS. Nodes before version 0.4 omit it.
     #[serde(default)]
     pub serves_https: bool,
+    /// Log index at which the last erasure finished, or another sweep that rewrote history. Nodes before version 0.9
+    /// omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub purge_index: Option<u64>,
 }
 
 /// The backup results that a node has seen since it started. The leader takes scheduled backups; any node takes one on

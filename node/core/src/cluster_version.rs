@@ -138,6 +138,8 @@ pub enum Feature {
     CoAuthorSubjects,
     /// One row lists consecutive events of an ancestor in the audit view of a descendant.
     InheritedRuns,
+    /// Paths can be delegated to more than 256 Kubernetes namespaces.
+    ManyDelegations,
 }
 
 impl Feature {
@@ -190,7 +192,11 @@ impl Feature {
             | Self::DeployFloors
             | Self::UnprotectedChildren
             | Self::StagedDeploys => 8,
-            Self::UnknownDeletions | Self::ManagedKeys | Self::CoAuthorSubjects | Self::InheritedRuns => 9,
+            Self::UnknownDeletions
+            | Self::ManagedKeys
+            | Self::CoAuthorSubjects
+            | Self::InheritedRuns
+            | Self::ManyDelegations => 9,
         }
     }
 

@@ -14,7 +14,8 @@ use crate::stored_text::{self, StoredText};
 pub struct Delegations(BTreeMap<String, BTreeSet<NamespacePath>>);
 
 impl Delegations {
-    pub const MAX_KUBERNETES_NAMESPACES: usize = 256;
+    /// Maximum Kubernetes namespaces with a delegation. Before cluster version 9, the limit is 256.
+    pub const MAX_KUBERNETES_NAMESPACES: usize = 4096;
     /// Maximum paths delegated to one Kubernetes namespace.
     pub const MAX_PATHS: usize = 64;
 

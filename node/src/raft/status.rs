@@ -57,6 +57,7 @@ pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStat
         is_current: false,
         is_cut_off: false,
         serves_https: false,
+        purge_index: None,
     }
 }
 

@@ -190,11 +190,10 @@ async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result
             Ok(location.is_ok_and(|location| location.object.is_some()))
         }
         Target::Request(name) => {
-            let requests = connection.list::<PublishRequest>().await?;
-            let has_object = requests
-                .iter()
-                .any(|request| request.metadata.name.as_deref() == Some(name));
-            Ok(has_object || (!is_http_id(name) && !requests.is_empty()))
+            if is_http_id(name) {
+                return Ok(connection.find::<PublishRequest>(name).await?.is_some());
+            }
+            Ok(!connection.list_some_requests().await?.is_empty())
         }
         Target::Namespace(_) | Target::Any => Ok(!connection.list::<ConfigNamespace>().await?.is_empty()
             || !connection.list::<ConfmanCluster>().await?.is_empty()),

@@ -79,7 +79,7 @@ fn requests_matching(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCand
         CompletionCandidate::new(request.name_any()).help(Some(sanitize(&help).into()))
     };
     query_api_server(async |connection| {
-        let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
+        let requests = connection.list_active_requests().await.unwrap_or_default();
         requests
             .iter()
             .filter(|request| matches(request))
@@ -121,12 +121,12 @@ pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
     })
 }
 
-/// Returns candidates for the keys that appear in publish requests, plus a `NAMESPACE/` prefix for each
+/// Returns candidates for the keys that appear in a page of publish requests, plus a `NAMESPACE/` prefix for each
 /// `ConfigNamespace`.
 pub(crate) fn keys() -> Vec<CompletionCandidate> {
     let found = query_api_server(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
-        let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
+        let requests = connection.list_some_requests().await.unwrap_or_default();
         let keys = requests.iter().map(|request| &request.spec);
         let keys = keys.flat_map(|spec| {
             spec.keys()

@@ -74,6 +74,7 @@ async fn stamp_edit(
         return Err(Denial::invalid("metadata.generateName: give the ConfigSet a name"));
     }
     let spec = config_set::build_request_spec(&set.spec, edit.clone());
+    translate::object_size::check_room_for_status("spec.values", &spec)?;
     let cluster = admission.lookup.cluster_for_request(request, &spec).await?;
     let author = Author {
         user: signer::to_stamped_user(&request.user_info, &cluster)?,

@@ -68,6 +68,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     check_requested_by(object.spec.requested_by.as_ref(), &request.user_info)?;
     let spec = translate::request_spec(&object.spec)?;
     validate("spec", &object.spec)?;
+    translate::object_size::check_room_for_status("spec", &object.spec)?;
     translate::terms::check_schedule(spec.terms, super::signer::now())?;
     let cluster = admission.lookup.cluster_for_request(request, &object.spec).await?;
     let statement = RequesterStatement {

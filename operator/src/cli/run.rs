@@ -19,7 +19,7 @@ use crate::runtime::context::{Context, request_client};
 use crate::runtime::lease::LeaseLock;
 use crate::runtime::signal::stop_on_signal;
 use crate::runtime::tenure::Tenure;
-use crate::runtime::{debug, throttle, watches};
+use crate::runtime::{debug, pages, throttle, watches};
 use crate::tasks::follow::Triggers;
 use crate::tasks::{follow, sweep};
 use crate::telemetry::metrics::Metrics;
@@ -71,7 +71,7 @@ async fn acquire_lease_and_run(
         .context("make a client for the watches of ConfigMaps")?;
     // The watches of the guards are silent for minutes, so their client has no read timeout.
     let guard_client = Client::try_from(config.clone()).context("make a client for the guards")?;
-    let mut context = Context::new(throttle::throttled(client.clone()), args)?;
+    let mut context = Context::new(pages::bounded(throttle::throttled(client.clone())), args)?;
     context.node_image.clone_from(node_image);
     let listener = confman_api::listen::bind(args.observe_address)
         .await
@@ -165,8 +165,8 @@ async fn run_controllers(
     let (set_tx, set_rx) = mpsc::unbounded();
     let sets = config_set::build_controller(&watch_client, &context).reconcile_on(set_rx);
     let (rollout_tx, rollout_rx) = mpsc::unbounded();
-    let rollouts = rollout::build_controller(&watch_client, &context).reconcile_on(rollout_rx);
-    let rollout_store = rollouts.store();
+    let rollouts = context.namespace_changes.share(namespaces.store());
+    let rollouts = rollouts.reconcile_on(rollout_rx);
     context.set_stores(Stores {
         clusters: clusters.store(),
         namespaces: namespaces.store(),
@@ -201,8 +201,7 @@ async fn run_controllers(
     // A controller that is stopped before its initial list completes would wait for that list forever.
     let stopped_early = async {
         stop.cancelled().await;
-        let is_listed = rollout_store.wait_until_ready().now_or_never().is_some();
-        !is_listed || context.stores().wait_until_ready().now_or_never().is_none()
+        context.stores().wait_until_ready().now_or_never().is_none()
     };
     tokio::select! {
         _ = all_tasks => {}

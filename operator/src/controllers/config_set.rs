@@ -12,7 +12,7 @@ mod status;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_crds::{CONFIG_SET_LABEL, ConfigNamespace};
+use confman_crds::ConfigNamespace;
 use futures::channel::mpsc;
 use futures::{StreamExt as _, TryStreamExt as _};
 use kube::runtime::WatchStreamExt as _;
@@ -35,12 +35,9 @@ use crate::telemetry::metrics::ControllerKind;
 
 const MAX_CONCURRENT_RECONCILES: u16 = 4;
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
-/// Page size for lists. It is small, because each listed object may hold 1 MiB of values.
-const LIST_PAGE_SIZE: u32 = 10;
 
 /// Builds the controller, which caches only a summary of each `ConfigSet`, without its values.
 pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
-    let config = watches::config().page_size(LIST_PAGE_SIZE);
     let (sets, writer) = reflector::store::<ConfigSetSummary>();
     let (sender, dependents) = mpsc::unbounded();
     // These triggers come from the watch that fills the cache, in the same poll, so that a triggered set always finds the
@@ -64,7 +61,7 @@ pub fn build_controller(client: &Client, context: &Context) -> Controller<Config
             let _ = sender.unbounded_send(set);
         }
     };
-    let events = watcher(context.watched_api(client), config).inspect_ok(trigger_dependents);
+    let events = watcher(context.watched_api(client), watches::config()).inspect_ok(trigger_dependents);
     Controller::for_stream(events.reflect(writer).applied_objects(), sets)
         .reconcile_on(dependents)
         .trigger_backoff(watches::ConstantBackoff)
@@ -72,18 +69,18 @@ pub fn build_controller(client: &Client, context: &Context) -> Controller<Config
 
 pub async fn run(
     controller: Controller<ConfigSetSummary>,
-    client: &Client,
+    _client: &Client,
     context: Arc<Context>,
     stop: CancellationToken,
 ) {
-    let owning_set = |request: RequestSummary| {
+    let owning_set = |request: &RequestSummary| {
         let namespace = request.namespace().unwrap_or_default();
-        let set = request.spec.config_set_ref;
+        let set = request.spec.config_set_ref.as_ref();
         set.map(|set| ObjectRef::new(&set.name).within(&namespace))
     };
     let (sets, backoffs) = (controller.store(), context.backoffs.clone());
-    let namespace_dependents = move |namespace: ConfigNamespace| {
-        let is_crash_looping = delivery::crash_looping_revisions(&namespace).is_some();
+    let namespace_dependents = move |namespace: &ConfigNamespace| {
+        let is_crash_looping = delivery::crash_looping_revisions(namespace).is_some();
         watches::object_refs(&sets.state_filter(|set| {
             set.targets_namespace(namespace.metadata.namespace.as_ref(), &namespace.name_any())
                 && (set.status.is_delivering
@@ -96,14 +93,9 @@ pub async fn run(
                     || backoffs.retry_count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
-    let paged_config = watches::config().page_size(LIST_PAGE_SIZE);
     controller
-        .watches(
-            context.watched_api(client),
-            paged_config.labels(CONFIG_SET_LABEL),
-            owning_set,
-        )
-        .watches(context.watched_api(client), watches::config(), namespace_dependents)
+        .reconcile_on(context.request_changes.triggers(owning_set))
+        .reconcile_on(context.namespace_changes.triggers(namespace_dependents))
         .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
@@ -142,6 +134,10 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     let Some((observed, client)) = Box::pin(observe::observe(summary, context)).await? else {
         return Ok(Some(RESYNC_INTERVAL));
     };
+    if observed.is_at_rest_in_outage() && observed.cluster.iter().any(|cluster| context.waits_for(cluster)) {
+        return Ok(Some(RESYNC_INTERVAL));
+    }
+
     let mut plan = plan::plan(&observed, true);
     if let EditState::NeedsRenewal(deletes) = &plan.edit_state {
         if execute::renew(&observed.set, deletes, context).await? {

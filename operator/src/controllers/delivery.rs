@@ -33,8 +33,13 @@ use crate::error::Error;
 use crate::reason::Reason;
 use crate::request_state;
 use crate::rollout_phase::{has_rollouts, last_good_revision, ledger_progress, legacy_rollouts, saturating_i64};
+use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::caches::stores::Stores;
 use crate::runtime::conditions::{self, DeliveryReason};
 use crate::runtime::context::Context;
+
+/// How long a request waits for a rollout that has not seen its change. One that the change does not concern never will.
+const PICKUP_TIMEOUT: jiff::SignedDuration = jiff::SignedDuration::from_hours(24);
 
 fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Option<DeliveryReport> {
     conditions.iter().find_map(|found| {
@@ -233,10 +238,43 @@ fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>)
 pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec<i64>> {
     let status = namespace.status.as_ref()?;
     namespace_report(status).filter(|report| report.reason == DeliveryReason::CrashLooping)?;
+    Some(latest_revisions(status))
+}
+
+/// Returns the log indexes of the changes that were delivered last.
+fn latest_revisions(status: &ConfigNamespaceStatus) -> Vec<i64> {
     let changes = legacy_rollouts(status).iter().flat_map(|it| it.changes.iter().copied());
     let watched = status.watch_progress.iter().map(|it| it.delivered_revision);
     let latest = ledger_progress(status).into_iter().flat_map(|rollout| &rollout.latest);
-    Some(changes.chain(watched).chain(latest.copied()).collect())
+    changes.chain(watched).chain(latest.copied()).collect()
+}
+
+/// Whether a rollout may still report to `request`: its change is unfinished in its namespace or below, or would be blamed
+/// if the pods of its namespace began to crash.
+pub(super) fn is_followed(request: &RequestSummary, stores: &Stores, now: jiff::Timestamp) -> bool {
+    let Some(own) = stores.namespace_of(request).filter(|_| !request.status.is_delivering) else {
+        return request.status.is_delivering;
+    };
+    let indexes: Vec<i64> = request.status.recorded.iter().map(|step| step.index).collect();
+    let mut latest = own.status.iter().flat_map(latest_revisions);
+    if latest.any(|index| indexes.contains(&index)) {
+        return true;
+    }
+
+    let is_recent = request_state::is_published(request.status.state.as_deref())
+        && request
+            .finished_at()
+            .is_some_and(|at| now.duration_since(at) < PICKUP_TIMEOUT);
+    let may_report = |status: &ConfigNamespaceStatus| {
+        let is_behind = processed_revision(status).is_some_and(|processed| indexes.last() > Some(&processed));
+        (is_recent && is_behind) || unfinished_revisions(status).iter().any(|index| indexes.contains(index))
+    };
+    let is_reporting = |object: &ConfigNamespace| {
+        object.spec.path.starts_with(&own.spec.path)
+            && object.status.as_ref().is_some_and(may_report)
+            && (object.metadata.uid == own.metadata.uid || is_below(object, &own))
+    };
+    stores.namespaces.find(is_reporting).is_some()
 }
 
 /// Returns the path and status of the `ConfigNamespace` `name`, if it has rollouts or `spec.watch`. Reads it from the

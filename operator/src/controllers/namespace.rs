@@ -26,9 +26,11 @@ use std::time::{Duration, Instant};
 
 use confman_api::principal::Principal;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
+use confman_translate::config_map::LAST_APPLIED_ANNOTATION;
 use confman_translate::reader_rollout::has_restart_stage;
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
+use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
@@ -37,7 +39,7 @@ use self::sync::SyncResult;
 pub use crate::compat::in_controllers_namespace::*;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
-use crate::reason::Cause;
+use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::{backlog, conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
@@ -54,9 +56,13 @@ const MAX_RESYNC_INTERVAL: Duration = Duration::from_mins(30);
 /// each retry makes the cluster count again.
 const COUNTS_RETRY_DELAY: Duration = Duration::from_secs(30);
 
+/// Builds the controller, whose cache all others share. It leaves out the metadata that is as large as the object itself.
 pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
-    Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
-        .trigger_backoff(watches::ConstantBackoff)
+    let events = watcher(context.watched_api::<ConfigNamespace>(client), watches::config());
+    context.namespace_changes.cache(events.modify(|object| {
+        object.metadata.managed_fields = None;
+        object.annotations_mut().remove(LAST_APPLIED_ANNOTATION);
+    }))
 }
 
 pub async fn run(
@@ -242,7 +248,11 @@ async fn reconcile_namespace(
         (&plan, &result),
         (Plan::Wait(..) | Plan::Stall(..), _) | (_, DeclareResult::Rejected(..) | DeclareResult::Pending(_))
     );
-    let requeue = if is_waiting {
+    let is_unreachable = matches!(&plan, Plan::Wait(cause) if cause.reason == Reason::ClusterUnavailable);
+    let is_at_rest = is_unreachable && is_ready_and_current(object);
+    let requeue = if is_at_rest && context.waits_for(&ClusterNames::referred_to_by(object)) {
+        Requeue::After(Some(resync_delay))
+    } else if is_waiting {
         Requeue::Backoff
     } else if synced.needs_polling() {
         Requeue::ShortBackoff
@@ -303,7 +313,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::reason::Reason;
     use crate::runtime::context::tests::context_with_unresponsive_api;
 
     #[tokio::test]

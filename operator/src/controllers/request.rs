@@ -4,8 +4,11 @@
 //! 2. `plan` decides whether to submit the request, or which reviews to relay.
 //! 3. `execute` has admission sign the stamps, and sends the commands to the nodes, which accept or reject them.
 //! 4. `status` and `events` report the result.
+//!
+//! A finished request is then archived, and leaves the watch.
 
 mod approvals;
+pub(crate) mod archive;
 mod erased;
 mod events;
 mod execute;
@@ -22,37 +25,32 @@ use confman_api::ids::RequestId;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
-use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use self::model::Plan;
+use self::model::{Plan, RelayResult, RequestLookup};
 use self::observe::Observation;
 pub(crate) use self::requeue::RESYNC_INTERVAL;
 pub use crate::compat::in_controllers_request::*;
 use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
-use crate::reason::Cause;
+use crate::reason::{Cause, Reason};
 use crate::rollout_phase::has_rollouts;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::caches::revisions::DeclarationChange;
 use crate::runtime::context::Context;
-use crate::runtime::{conditions, connect, watches};
+use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
 use crate::uid_map::Forget as _;
 
 const MAX_CONCURRENT_RECONCILES: u16 = 16;
 
-/// Page size for lists. It is small, because each object may contain its value twice, and the client buffers a page
-/// twice.
-const LIST_PAGE_SIZE: u32 = 50;
-
 /// Builds the controller. It does not filter events by generation, because reviews are written to the status, which
 /// leaves the generation unchanged.
 pub fn build_controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
-    let config = watches::config().page_size(LIST_PAGE_SIZE);
-    Controller::new(context.watched_api::<RequestSummary>(client), config).trigger_backoff(watches::ConstantBackoff)
+    let events = archive::watch_unarchived(context.watched_api(client));
+    context.request_changes.cache(events)
 }
 
 pub async fn run(
@@ -66,21 +64,19 @@ pub async fn run(
     // When a `ConfigNamespace` is declared again, reconcile its open requests. On any change to it, reconcile its
     // requests that are being rolled out.
     let caches = context.stores().clone();
-    let namespace_dependents = move |config_namespace: ConfigNamespace| {
-        let change = revisions.record(&config_namespace);
+    let namespace_dependents = move |config_namespace: &ConfigNamespace| {
+        let change = revisions.record(config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
-        let crash_looping = delivery::crash_looping_revisions(&config_namespace).unwrap_or_default();
+        let crash_looping = delivery::crash_looping_revisions(config_namespace).unwrap_or_default();
         let status = config_namespace.status.as_ref().filter(|it| has_rollouts(it));
         let unfinished = status.map(delivery::unfinished_revisions);
         // A request also reports the rollouts of the descendants that inherit its change.
         let is_inherited = |summary: &RequestSummary| {
             let Some(unfinished) = &unfinished else { return false };
-            let own = ObjectRef::new(&summary.spec.namespace_ref.name).within(&summary.namespace().unwrap_or_default());
             (summary.status.is_delivering || summary.status.recorded.iter().any(|it| unfinished.contains(&it.index)))
                 && caches
-                    .namespaces
-                    .get(&own)
-                    .is_some_and(|own| delivery::is_below(&config_namespace, &own))
+                    .namespace_of(summary)
+                    .is_some_and(|own| delivery::is_below(config_namespace, &own))
         };
         let needs_reconcile = |summary: &RequestSummary| {
             if is_inherited(summary) {
@@ -118,7 +114,7 @@ pub async fn run(
     };
     controller
         .watches(context.watched_api(client), watches::config(), cluster_dependents)
-        .watches(context.watched_api(client), watches::config(), namespace_dependents)
+        .reconcile_on(context.namespace_changes.triggers(namespace_dependents))
         .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
@@ -165,8 +161,7 @@ async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Resul
 
 /// When to reconcile a `PublishRequest` again.
 enum Requeue {
-    /// Retry with exponential backoff: the request waits for another object, and the event for that object's change may
-    /// be missed.
+    /// Retry with exponential backoff: the request waits for something that no event reports.
     Backoff,
     Scheduled(Action),
 }
@@ -174,29 +169,50 @@ enum Requeue {
 /// The fast path. Returns the requeue action if neither the object nor the cluster's view has changed since the last
 /// sync, and `None` if a full reconcile is needed.
 async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
-    let synced = context.synced_requests();
+    // The watch has archived requests only if its selector was refused.
+    if summary.status.archived {
+        return Some(Action::await_change());
+    }
+    let (synced, now) = (context.synced_requests(), jiff::Timestamp::now());
     if summary.status.is_delivering || !synced.is_unchanged(uid, summary.resource_version().as_deref()) {
         return None;
     }
-    if summary.is_final() && summary.undo_until().is_none() {
-        return Some(requeue_or_evict(None, uid, context));
+
+    let mut archive_delay = None;
+    if summary.is_final() {
+        archive_delay = Some(archive::delay(summary, context.stores(), now)?);
+        let may_be_undone = summary.is_undoable(now) || summary.latest_undo_until().is_some_and(|end| now <= end);
+        if !may_be_undone {
+            return archive_delay.map(Action::requeue);
+        }
     }
-    let namespace = summary.namespace().unwrap_or_default();
-    let connection = connect::to_namespace(&namespace, &summary.spec.namespace_ref.name, context).await;
-    let (Ok(Ok(connection)), Ok(id)) = (connection, RequestId::parse(uid)) else {
+    if waits_for_cluster(summary, context) {
+        return Some(Action::requeue(RESYNC_INTERVAL));
+    }
+
+    // On an error, fall through to a full reconcile, which reports it.
+    let id = RequestId::parse(uid).ok()?;
+    let found = Box::pin(observe::look_up(summary, &id, None, context)).await.ok()?;
+    let RequestLookup::Found(view) = found.view else {
         return None;
     };
-    // On an error, fall through to a full reconcile, which reports it.
-    let view = connection.client.get_publish_request(&id).await.ok().flatten();
-    let view = view.filter(|view| view.namespace == connection.path && synced.matches_view(uid, view))?;
-    let delay = requeue::next_delay(&view, jiff::Timestamp::now());
-    Some(requeue_or_evict(delay, uid, context))
+    let is_current = found.path.is_none_or(|path| path == view.namespace) && synced.matches_view(uid, &view);
+    let delay = requeue::next_delay(&view, now).or(archive_delay);
+    delay.filter(|_| is_current).map(Action::requeue)
+}
+
+fn waits_for_cluster(summary: &RequestSummary, context: &Context) -> bool {
+    let cluster = context.stores().cluster_of(summary);
+    cluster.is_some_and(|cluster| context.waits_for(&cluster))
 }
 
 async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Result<Requeue, Error> {
     let (now, uid) = (conditions::now(), summary.uid().unwrap_or_default());
     let (observed, client) = match observe::observe(summary, context).await? {
-        Observation::Deleted => return Ok(Requeue::Scheduled(requeue_or_evict(None, &uid, context))),
+        Observation::Deleted => {
+            context.forget(&uid);
+            return Ok(Requeue::Scheduled(Action::await_change()));
+        }
         Observation::Unreadable(why) => {
             status::write(summary, None, None, &status::unreadable_status(summary, &why), context).await?;
             return Ok(Requeue::Scheduled(Action::requeue(RESYNC_INTERVAL)));
@@ -228,36 +244,52 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     {
         return Ok(Requeue::Backoff);
     }
-    let delay = view.map_or(Some(RESYNC_INTERVAL), |request| {
-        requeue::next_delay(request, jiff::Timestamp::now())
-    });
-    let delay = result.obstacle().map(|_| requeue::OBSTACLE_INTERVAL).or(delay);
-    let requeue = match plan {
-        Plan::Wait(..) => Requeue::Backoff,
-        Plan::Deleting | Plan::Stall(..) | Plan::Submit(_) | Plan::Close | Plan::Relay(_) => {
-            Requeue::Scheduled(requeue_or_evict(delay, &uid, context))
-        }
-    };
-    // Record the request as synced only if another reconcile will follow; otherwise nothing would evict the cache
-    // entry.
-    let will_reconcile_again = delay.is_some() || written_version != read_version;
-    if let (Some(version), Some(request), []) = (written_version, &result.request, result.refused_reviews.as_slice())
-        && will_reconcile_again
+
+    if let (Some(version), Some(view)) = (&written_version, view)
+        && !result.needs_timed_retry()
         && !matches!(plan, Plan::Wait(_))
     {
-        context.synced_requests().remember(&uid, version, request);
+        context.synced_requests().remember(&uid, version.clone(), view);
     }
-    Ok(requeue)
+    if let Some(requeue) = next_reconcile(summary, &plan, &result, context) {
+        return Ok(requeue);
+    }
+
+    // The summary says whether the request can be archived only if this reconcile has found nothing to change. Otherwise
+    // the change triggers another one.
+    if written_version != summary.resource_version() {
+        return Ok(Requeue::Scheduled(Action::requeue(RESYNC_INTERVAL)));
+    }
+    if let Some(delay) = archive::delay(summary, context.stores(), jiff::Timestamp::now()) {
+        return Ok(Requeue::Scheduled(Action::requeue(delay)));
+    }
+    archive::archive(summary, context).await?;
+    Ok(Requeue::Scheduled(Action::await_change()))
 }
 
-/// Requeues after `delay`. `None` means that the request is finished: it is then evicted from the caches, and
-/// reconciled again only if it changes.
-fn requeue_or_evict(delay: Option<Duration>, uid: &str, context: &Context) -> Action {
-    let Some(delay) = delay else {
-        context.forget(uid);
-        return Action::await_change();
-    };
-    Action::requeue(delay)
+/// Decides when to reconcile a request again. Returns `None` if it is finished, and only waits to be archived.
+fn next_reconcile(summary: &RequestSummary, plan: &Plan, result: &RelayResult, context: &Context) -> Option<Requeue> {
+    let after = |delay: Duration| Requeue::Scheduled(Action::requeue(delay));
+    let on_event = Requeue::Scheduled(Action::await_change());
+    if let Plan::Wait(Cause { reason, .. }) = plan {
+        return match reason {
+            Reason::NamespaceMissing | Reason::ClusterMissing if summary.is_final() => None,
+            Reason::NamespaceNotReady if summary.is_final() => Some(after(RESYNC_INTERVAL)),
+            Reason::NamespaceMissing | Reason::NamespaceNotReady => Some(on_event),
+            Reason::ClusterUnavailable if waits_for_cluster(summary, context) => Some(after(RESYNC_INTERVAL)),
+            _ => Some(Requeue::Backoff),
+        };
+    }
+
+    if result.obstacle().is_some() {
+        return Some(after(requeue::OBSTACLE_INTERVAL));
+    }
+    match &result.request {
+        Some(view) => requeue::next_delay(view, jiff::Timestamp::now()).map(after),
+        None if result.needs_timed_retry() => Some(after(RESYNC_INTERVAL)),
+        // Each attempt is an entry in the Raft log. The change stream triggers the next when its refusal may have cleared.
+        None => Some(on_event),
+    }
 }
 
 #[expect(
@@ -270,4 +302,29 @@ fn error_policy(summary: Arc<RequestSummary>, error: &Error, context: Arc<Contex
     let (request, error) = (summary.name_any(), with_causes(error));
     tracing::warn!(request, error, ?delay, "retrying a request");
     Action::requeue(delay)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::context::tests::context_with_unresponsive_api;
+
+    #[tokio::test]
+    async fn refusal_is_retried_on_a_timer_only_if_no_event_reports_its_end() {
+        let (context, _api_server) = context_with_unresponsive_api();
+        let action_after = |reason: Reason| {
+            let result = RelayResult {
+                rejection: Some(reason.with("no")),
+                ..RelayResult::default()
+            };
+            match next_reconcile(&RequestSummary::default(), &Plan::Close, &result, &context) {
+                Some(Requeue::Scheduled(action)) => Some(action),
+                Some(Requeue::Backoff) | None => None,
+            }
+        };
+        for reason in [Reason::Forbidden, Reason::ValidationFailed] {
+            assert_eq!(action_after(reason), Some(Action::await_change()));
+        }
+        assert_eq!(action_after(Reason::Frozen), Some(Action::requeue(RESYNC_INTERVAL)));
+    }
 }

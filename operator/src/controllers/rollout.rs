@@ -30,8 +30,8 @@ use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
 use confman_translate as translate;
 use confman_translate::config_map::standing::has_deployer;
 use futures::StreamExt as _;
+use kube::ResourceExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
-use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use self::model::facts::STALLED_POLL_INTERVAL;
@@ -45,7 +45,6 @@ use crate::names::{ClusterNames, cluster_version};
 use crate::rollout_phase::{has_rollouts, saturating_i64};
 use crate::runtime::connect;
 use crate::runtime::context::Context;
-use crate::runtime::watches;
 use crate::telemetry::metrics::ControllerKind;
 use crate::uid_map::Forget as _;
 
@@ -57,11 +56,6 @@ const MIN_REQUEUE_DELAY: Duration = Duration::from_millis(250);
 /// Delay after a failed reconcile. It is constant rather than exponential, because a harmful change may be running
 /// meanwhile.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
-
-pub(crate) fn build_controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
-    Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
-        .trigger_backoff(watches::ConstantBackoff)
-}
 
 pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Context>, stop: CancellationToken) {
     let error_policy = |object: Arc<ConfigNamespace>, error: &Error, _| {
@@ -146,6 +140,12 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting
     };
     // A deploy that cannot go on must not hold up an undo, so its error is returned last.
     let deploy_delay = Box::pin(deploy::reconcile(&deploy_owner)).await;
+    // Only deploys can go on without the nodes.
+    let is_unread = !matches!(claimed, Ok(Ok(_)));
+    if is_unread && context.waits_for(&ClusterNames::referred_to_by(&object)) {
+        return Ok(deploy_delay?.unwrap_or(IDLE_POLL_INTERVAL));
+    }
+
     let delay = match claimed? {
         Err(delay) => delay,
         Ok((connected, declared)) => {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_api::setting_name::to_shown;
-use confman_crds::PublishRequest;
+use confman_crds::{ConfigNamespace, PublishRequest};
 pub use confman_translate::cluster_roles::{
     CLUSTER_HOST_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE,
 };
@@ -25,19 +25,22 @@ use super::caches::applied::AppliedCache;
 use super::caches::ca_copies::CaCopies;
 use super::caches::projections::ProjectionCache;
 use super::caches::reconciles::ReconcileLog;
+use super::caches::request_summary::RequestSummary;
 use super::caches::revisions::DeclarationCache;
 use super::caches::settled::SyncedRequests;
 use super::caches::stores::Stores;
 use super::caches::unreachable::UnreachableNodes;
 use super::guards::AdmissionGuards;
+use super::outages::Outages;
 use super::prometheus;
 use super::rate_limit::RateLimiter;
 use super::request_queue::FairQueue;
 use super::service_accounts::TokenIssuerCache;
 use super::tenure::Tenure;
+use super::watches::Changes;
 pub use crate::compat::in_runtime_context::*;
 use crate::error::{Error, with_causes};
-use crate::names::FIELD_MANAGER;
+use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::node_client::clients::NodeClients;
 use crate::node_client::result_cache::ResultCache;
 use crate::telemetry::metrics::{ControllerKind, Metrics};
@@ -94,6 +97,14 @@ pub struct Context {
     pub(crate) projections: ProjectionCache,
     pub(crate) backlog: Backlog,
     pub(crate) tenure: Tenure,
+    pub(crate) outages: Outages,
+    pub(crate) namespace_changes: Changes<ConfigNamespace>,
+    pub(crate) request_changes: Changes<RequestSummary>,
+    /// By cluster ID: the clusters whose finished requests must be compared with the nodes again.
+    pub(crate) due_archive_checks: UidMap<()>,
+    /// The `ConfigNamespace`s whose last declaration changed only the description or display name, until the change stream
+    /// reports it.
+    pub(crate) redescribed_namespaces: UidMap<()>,
     /// The generation of each `ConfigNamespace` that was not declared yet when its latest reconcile began.
     pub(crate) new_namespaces: UidMap<i64>,
     assigns_pod_ids: Arc<OnceCell<bool>>,
@@ -128,6 +139,11 @@ impl Context {
             projections: ProjectionCache::default(),
             backlog: Backlog::default(),
             tenure: Tenure::default(),
+            outages: Outages::default(),
+            namespace_changes: Changes::default(),
+            request_changes: Changes::default(),
+            due_archive_checks: UidMap::default(),
+            redescribed_namespaces: UidMap::default(),
             new_namespaces: UidMap::default(),
             assigns_pod_ids: Arc::default(),
             known: Stores::default(),
@@ -211,7 +227,7 @@ impl Context {
     }
 
     /// Returns every cache that is keyed by object UID.
-    fn uid_caches(&self) -> [&dyn Forget; 12] {
+    fn uid_caches(&self) -> [&dyn Forget; 13] {
         [
             &self.backoffs.by_uid,
             &self.reconcile_log().by_uid,
@@ -225,7 +241,13 @@ impl Context {
             &self.projections.active,
             &self.projections.synced,
             &self.new_namespaces,
+            &self.redescribed_namespaces,
         ]
+    }
+
+    /// Whether `cluster` is down, in which case its objects are reconciled when it is back, and need no retry.
+    pub(crate) fn waits_for(&self, cluster: &ClusterNames) -> bool {
+        self.outages.wait_if_down(cluster, self.stores())
     }
 
     /// Evicts an object from all caches, once it is deleted or can no longer change.

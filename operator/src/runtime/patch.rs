@@ -11,8 +11,8 @@ pub use crate::compat::in_runtime_patch::*;
 use crate::error::Error;
 use crate::names::FIELD_MANAGER;
 
-/// The only status field that users write and the operator does not own.
-const REVIEWS_FIELD: &str = "reviews";
+/// The status fields that no controller owns. Users write the reviews, and a background task the last check of the archive.
+const FOREIGN_FIELDS: [&str; 2] = ["reviews", "archiveCheck"];
 /// How often a write follows an object that others keep changing, before the reconcile fails and is retried.
 const MAX_CONFLICTS: u32 = 5;
 
@@ -64,6 +64,19 @@ where
     }
 }
 
+/// Sends `patch` to the status of the object `name` once. Does nothing if the object is gone, or does not have the resource
+/// version that the patch names.
+pub(crate) async fn try_patch_status<K>(api: &Api<K>, name: &str, patch: Value) -> Result<(), Error>
+where
+    K: Clone + DeserializeOwned + std::fmt::Debug,
+{
+    let params = PatchParams::apply(FIELD_MANAGER);
+    match api.patch_status(name, &params, &Patch::Merge(patch)).await {
+        Err(kube::Error::Api(response)) if response.code == 409 => Ok(()),
+        written => ignore_not_found(written).map(drop),
+    }
+}
+
 fn ignore_not_found<K>(written: kube::Result<K>) -> Result<Option<K>, Error> {
     match written {
         Ok(object) => Ok(Some(object)),
@@ -74,14 +87,14 @@ fn ignore_not_found<K>(written: kube::Result<K>) -> Result<Option<K>, Error> {
 
 fn status_patch<S: Serialize>(old: Option<&S>, new: &S) -> Value {
     let old = serde_json::to_value(old).unwrap_or_default();
-    merge_patch_without_reviews(&old, serde_json::to_value(new).unwrap_or_default())
+    merge_patch_of_own_fields(&old, serde_json::to_value(new).unwrap_or_default())
 }
 
-/// Returns the merge patch (RFC 7386) from `old` to `new`, leaving out the reviews.
-fn merge_patch_without_reviews(old: &Value, new: Value) -> Value {
+/// Returns the merge patch (RFC 7386) from `old` to `new`, leaving out the `FOREIGN_FIELDS`.
+fn merge_patch_of_own_fields(old: &Value, new: Value) -> Value {
     let mut patch = merge_patch(old, new);
     if let Some(members) = patch.as_object_mut() {
-        members.remove(REVIEWS_FIELD);
+        members.retain(|name, _| !FOREIGN_FIELDS.contains(&name.as_str()));
     }
     patch
 }
@@ -108,7 +121,7 @@ mod tests {
         let old = json!({"state": "Published", "publishedVersion": 9, "reviews": [1]});
         let new = json!({"state": "PendingReview", "reviews": []});
         assert_eq!(
-            merge_patch_without_reviews(&old, new),
+            merge_patch_of_own_fields(&old, new),
             json!({"state": "PendingReview", "publishedVersion": null})
         );
     }
@@ -119,7 +132,7 @@ mod tests {
             json!({"governance": {"digest": "a", "approvedBy": ["user:bob"], "reviews": 1}, "members": [{"a": 1}]});
         let new = json!({"governance": {"digest": "b"}, "members": [{"b": 2}]});
         assert_eq!(
-            merge_patch_without_reviews(&old, new),
+            merge_patch_of_own_fields(&old, new),
             json!({"governance": {"digest": "b", "approvedBy": null, "reviews": null}, "members": [{"b": 2}]})
         );
     }

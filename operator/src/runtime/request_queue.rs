@@ -27,12 +27,15 @@ const MAX_DISPATCHED: usize = 16;
 
 type NamespacedName = (String, String);
 
-/// A request's priority class. New requests come first, because their authors are waiting for confirmation. Decided
-/// ones come last, because all of them are reconciled again after a restart.
+/// A request's priority class. People are waiting for the first three. The last two come in bulk, after a restart or an
+/// upgrade.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum RequestStage {
     New,
+    Reviewed,
     Submitted,
+    /// Open or refused, and probably as an earlier process has left it.
+    Unchanged,
     Decided,
 }
 
@@ -55,8 +58,8 @@ struct QueueState {
     queues: HashMap<Lane, VecDeque<ObjectRef<RequestSummary>>>,
     /// How many requests each lane has enqueued since it was last empty.
     enqueue_counts: HashMap<Lane, u64>,
-    /// All queued requests, for deduplication.
-    queued: HashSet<NamespacedName>,
+    /// The stage of each queued request. One that was promoted also has an entry in its earlier lane, which is skipped.
+    queued: HashMap<NamespacedName, RequestStage>,
     /// Requests that have been dispatched and whose reconcile has not started yet.
     dispatched: HashSet<NamespacedName>,
 }
@@ -70,11 +73,10 @@ impl FairQueue {
         if state.dispatched.remove(&name) {
             return true;
         }
-        if state.queued.insert(name) {
-            let lane = (
-                (namespace, request.spec.namespace_ref.name.clone()),
-                RequestStage::from_request(request),
-            );
+        let stage = RequestStage::from_request(request);
+        if state.queued.get(&name).is_none_or(|queued| stage < *queued) {
+            state.queued.insert(name, stage);
+            let lane = ((namespace, request.spec.namespace_ref.name.clone()), stage);
             *state.enqueue_counts.entry(lane.clone()).or_default() += 1;
             let queue = state.queues.entry(lane.clone()).or_default();
             queue.push_back(ObjectRef::from_obj(request));
@@ -120,39 +122,58 @@ impl FairQueue {
         if state.dispatched.len() >= MAX_DISPATCHED {
             return None;
         }
-        let lane = state.next_lane()?;
-        let queue = state.queues.get_mut(&lane)?;
-        let next = queue.pop_front()?;
-        if queue.is_empty() {
-            state.queues.remove(&lane);
-            state.enqueue_counts.remove(&lane);
-        } else {
-            state.round_robin.push_back(lane);
+        loop {
+            let (next, stage) = state.pop()?;
+            let name = (next.namespace.clone().unwrap_or_default(), next.name.clone());
+            if state.queued.get(&name) == Some(&stage) {
+                state.queued.remove(&name);
+                state.dispatched.insert(name);
+                return Some(next);
+            }
         }
-        let name = (next.namespace.clone().unwrap_or_default(), next.name.clone());
-        state.queued.remove(&name);
-        state.dispatched.insert(name);
-        Some(next)
     }
 }
 
 impl RequestStage {
     fn from_request(request: &RequestSummary) -> Self {
-        match request.status.state {
-            None => Self::New,
-            Some(_) if request.is_final() => Self::Decided,
-            Some(_) => Self::Submitted,
+        if request.has_new_review() {
+            Self::Reviewed
+        } else if request.is_final() {
+            Self::Decided
+        } else if request.is_listed && request.status.observed_generation.is_some() {
+            Self::Unchanged
+        } else if request.status.state.is_none() {
+            Self::New
+        } else {
+            Self::Submitted
         }
     }
 }
 
 impl QueueState {
+    /// Takes the first request of the lane whose turn it is.
+    fn pop(&mut self) -> Option<(ObjectRef<RequestSummary>, RequestStage)> {
+        let lane = self.next_lane()?;
+        let queue = self.queues.get_mut(&lane)?;
+        let next = (queue.pop_front()?, lane.1);
+        if queue.is_empty() {
+            self.queues.remove(&lane);
+            self.enqueue_counts.remove(&lane);
+        } else {
+            self.round_robin.push_back(lane);
+        }
+        Some(next)
+    }
+
     fn next_lane(&mut self) -> Option<Lane> {
         self.prefer_fewest = !self.prefer_fewest;
         if self.prefer_fewest {
             return self.round_robin.pop_front();
         }
-        let rank = |lane: &Lane| (lane.1 == RequestStage::Decided, self.enqueue_counts.get(lane), lane.1);
+        let rank = |lane: &Lane| {
+            let is_bulk = lane.1 >= RequestStage::Unchanged;
+            (is_bulk, self.enqueue_counts.get(lane), lane.1)
+        };
         let fewest = self.round_robin.iter().enumerate().min_by_key(|(_, lane)| rank(lane));
         let position = fewest.map(|(position, _)| position)?;
         self.round_robin.remove(position)
@@ -277,6 +298,36 @@ mod tests {
         }
         assert!(!fair_queue.admit_or_enqueue(&request("calm", "new")));
         assert_eq!(dispatch(&fair_queue, 2), ["0", "new"]);
+    }
+
+    #[test]
+    fn approvals_overtake_unchanged_requests_after_restart() {
+        let fair_queue = FairQueue::default();
+        let enqueue_listed = |config_namespace: &str, name: &str, reviewed_at: &str| {
+            let json = json!({"metadata": {"namespace": "apps", "name": name}, "spec": {"namespaceRef": {"name": config_namespace}},
+                "status": {"observedGeneration": 1, "state": "PendingReview", "recorded": [{"time": "2030-01-01T10:00:00.500Z"}],
+                    "reviews": [{"stamp": {"time": reviewed_at}}]}});
+            let mut request: RequestSummary = serde_json::from_value(json).expect("a request");
+            request.is_listed = true;
+            assert!(!fair_queue.admit_or_enqueue(&request));
+        };
+        for number in 0..500 {
+            enqueue_listed(
+                &format!("team-{number}"),
+                &number.to_string(),
+                "2030-01-01T10:00:00.000Z",
+            );
+        }
+        for name in ["first", "second"] {
+            enqueue_listed("team-7", name, "2030-01-01T11:00:00.000Z");
+        }
+        assert_eq!(dispatch(&fair_queue, 4), ["0", "first", "1", "second"]);
+
+        // An approval of a request that is queued already promotes it, and it is dispatched only once.
+        enqueue_listed("team-400", "400", "2030-01-01T11:00:00.000Z");
+        assert_eq!(dispatch(&fair_queue, 2), ["2", "400"]);
+        assert!(!dispatch(&fair_queue, 496).contains(&"400".to_owned()));
+        assert!(fair_queue.dispatch_next().is_none());
     }
 
     #[test]

@@ -2,8 +2,8 @@
 //! objects, and withdraws or releases those whose object is gone. This needs no finalizers, and also catches deletions
 //! that the operator did not observe.
 //!
-//! The same loop updates the object metrics, grants port-forward access, removes expired requests and releases the
-//! copies of `ConfigMap`s that are projected no longer.
+//! The same loop updates the object metrics, grants port-forward access, and releases the
+//! copies of `ConfigMap`s that are projected no longer. Finished requests are checked and expired beside it.
 
 use std::time::Duration;
 
@@ -17,7 +17,8 @@ use kube::{Resource, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use super::abandoned_copies::AbandonedCopies;
-use super::{expiry, port_forward};
+use super::{finished_requests, port_forward};
+use crate::controllers::request::archive;
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, has_recorded_id};
 use crate::node_client::command_result::{CommandResult, classify_response};
@@ -35,11 +36,18 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
     if stop.run_until_cancelled(context.stores().wait_until_ready()).await != Some(true) {
         return;
     }
+    tokio::select! {
+        () = Box::pin(keep_sweeping(&context, &stop)) => {}
+        () = finished_requests::run(&context) => {}
+    }
+}
+
+async fn keep_sweeping(context: &SharedContext, stop: &CancellationToken) {
     let mut copies = AbandonedCopies::default();
     let mut grants = port_forward::Grants::new();
-    while sleep_unless_stopped(SWEEP_INTERVAL, &stop).await {
+    while sleep_unless_stopped(SWEEP_INTERVAL, stop).await {
         context.evict_deleted_objects();
-        update_metrics(&context);
+        update_metrics(context);
         // The admission policies control who may delete an object. Without them, a deletion is not authorized.
         if context.guards.violation().is_some() {
             continue;
@@ -48,9 +56,9 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
             if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
                 continue;
             }
-            sweep_cluster(&context, &cluster, &mut copies, &mut grants).await;
+            sweep_cluster(context, &cluster, &mut copies, &mut grants).await;
         }
-        copies.sweep(&context).await;
+        copies.sweep(context).await;
     }
 }
 
@@ -146,9 +154,6 @@ async fn sweep_cluster(
         }
         Err(error) => log_failure("look for deleted objects", Error::node("list namespaces")(error)),
     }
-    if let Err(error) = expiry::delete_expired_requests(context, cluster).await {
-        log_failure("delete expired requests", error);
-    }
 }
 
 /// Whether the policies on who may delete an object are in force, by a recent check.
@@ -182,8 +187,17 @@ async fn withdraw_orphaned_requests(
         let object = ObjectRef::new(&request.name).within(&request.kubernetes_namespace);
         let cached = context.stores().requests.get(&object);
         let is_cached = cached.is_some_and(|cached| cached.uid().as_ref() == Some(&uid));
-        // An object missing from the cache may just be new, so confirm with the API server.
-        if is_cached || request_object_exists(context, &request, &uid).await? || !is_deletion_guarded(context).await {
+        if is_cached {
+            continue;
+        }
+        // An object missing from the cache may just be new. It may also be archived, if the nodes have lost its outcome.
+        if let Some(object) = find_request_object(context, &request, &uid).await? {
+            if object.status.archived {
+                archive::reopen(&object, context).await?;
+            }
+            continue;
+        }
+        if !is_deletion_guarded(context).await {
             continue;
         }
         let command = WithdrawRequest {
@@ -262,11 +276,15 @@ fn refers_to(object: &ConfigNamespace, cluster: &ConfmanCluster) -> bool {
     ClusterNames::referred_to_by(object) == ClusterNames::for_cluster(cluster)
 }
 
-async fn request_object_exists(context: &SharedContext, request: &RequestReference, uid: &str) -> Result<bool, Error> {
+async fn find_request_object(
+    context: &SharedContext,
+    request: &RequestReference,
+    uid: &str,
+) -> Result<Option<RequestSummary>, Error> {
     let api = context.namespaced_api::<RequestSummary>(&request.kubernetes_namespace);
     let found = api.get_opt(&request.name).await;
     let found = found.map_err(Error::kubernetes("look for a PublishRequest"))?;
-    Ok(found.is_some_and(|object| object.uid().as_deref() == Some(uid)))
+    Ok(found.filter(|object| object.uid().as_deref() == Some(uid)))
 }
 
 #[cfg(test)]

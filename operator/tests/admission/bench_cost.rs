@@ -1,9 +1,9 @@
 //! `make bench-cost`: what Confman costs a cluster that grows to each of `SIZES` adopted Deployments of five pods.
 //! Kubernetes' controllers are real, and the kubelet is scripted.
 
-mod calls;
-mod kubelet;
-mod team;
+pub(crate) mod calls;
+pub(crate) mod kubelet;
+pub(crate) mod team;
 
 use std::io::Write as _;
 use std::time::{Duration, Instant};
@@ -25,7 +25,7 @@ const CRASH_SPACING: Duration = Duration::from_millis(1667);
 /// The operator polls for a while after the last change.
 const SETTLING_TIME: Duration = Duration::from_secs(35);
 
-fn setting(name: &str, default: &str) -> String {
+pub(crate) fn setting(name: &str, default: &str) -> String {
     std::env::var(name).unwrap_or_else(|_| default.to_owned())
 }
 

@@ -8,6 +8,7 @@ mod bad_input;
 mod bench_approval;
 mod bench_cost;
 mod bench_fanout;
+mod bench_history;
 mod clusters;
 mod config_sets;
 mod deletion;

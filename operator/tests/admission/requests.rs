@@ -240,3 +240,19 @@ async fn request_spec_is_immutable_but_can_be_reapplied() {
     let applied = api.patch("kept", &PatchParams::apply("gitops").force(), &again).await;
     assert_eq!(applied.expect("the manifest has not changed").spec, created.spec);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn value_that_leaves_no_room_for_the_status_is_refused() {
+    let world = World::new().await;
+    // Kubernetes escapes the angle brackets, and could just store this.
+    let markup = format!("{}{}", "<a>".repeat(52_000), "x".repeat(885_900));
+    let reference = json!({"name": "payments"});
+    let request = json!({"namespaceRef": reference, "key": "routes", "text": markup});
+    let set = json!({"namespaceRef": reference, "values": {"routes": markup}});
+    for (plural, spec) in [("publishrequests", request), ("configsets", set)] {
+        assert_denied(world.create("ada", plural, "routes", spec).await.map(drop), "--draft");
+    }
+    let plain = json!({"namespaceRef": reference, "key": "routes", "text": "x".repeat(1 << 20)});
+    let created = world.create("ada", "publishrequests", "plain", plain).await;
+    created.expect("a value of the documented size fits");
+}

@@ -204,3 +204,27 @@ async fn adding_root_admin_requires_second_admin_approval() {
     world.change_cluster("platform", admins(&two)).await;
     world.wait_cluster("Ready", "True").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn thousand_kubernetes_namespaces_get_delegations() {
+    let client = confman_operator_testing::kubernetes::client("admin").await;
+    let namespace = confman_operator_testing::kubernetes::create_namespace(&client).await;
+    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+    let names = (1..1000)
+        .map(|number| format!("team-{number}"))
+        .chain([namespace.clone()]);
+    let delegations = names.map(|name| json!({"kubernetesNamespace": name, "paths": [format!("/teams/{name}")]}));
+    let spec = json!({"delegations": delegations.collect::<Vec<_>>()});
+    world.change_cluster("platform", spec).await;
+    approve_pending(&world, "deputy").await;
+    wait_governed(&world, None).await;
+
+    let _operator = world.start_tenant_operator(&namespace).await;
+    let path = format!("/teams/{namespace}");
+    let tenant = TenantNamespace {
+        world: &world,
+        namespace,
+    };
+    tenant.declare("own", &path, "platform", Value::Null).await;
+    tenant.wait_condition("own", "Ready", "Declared").await;
+}

@@ -1,5 +1,7 @@
 //! `erase`: two admins who have only Kubernetes logins remove a pasted secret.
 
+use confman_crds::PublishRequest;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::{ensure, eventually};
 
 use crate::cluster::{Cluster, OPS_API_KEY};
@@ -187,4 +189,73 @@ async fn text_from_standard_input_leaves_every_object_of_the_operator() {
         &["Published"],
     );
     assert_shows(&terminal.capture(&erase), 3, &["nothing that you can read unmasked"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn erasure_during_operator_outage_reaches_archived_requests() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
+    let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line}"));
+    for value in [SECRET, "harmless"] {
+        let name = request_name(&run(&format!("submit payments/db {value}")));
+        assert_shows(&confirm(&format!("approve {name} --context bob")), 0, &["published"]);
+    }
+    let name = request_name(&run("submit payments/other fine"));
+    assert_shows(
+        &confirm(&format!("reject {name} -m not-{SECRET} --context bob")),
+        0,
+        &[],
+    );
+    let statuses = || terminal.capture("kubectl get publishrequests -o 'jsonpath={.items[*].status.diff} {..message}'");
+    let wait_until_archived = async || {
+        eventually("every request is archived", async || {
+            let (listed, _) = terminal.capture("kubectl get publishrequests --field-selector 'status.archived!=true'");
+            ensure(listed.contains("No resources found"), listed)
+        })
+        .await;
+    };
+    wait_until_archived().await;
+    assert_shows(&statuses(), 0, &[&format!("not-{SECRET}")]);
+
+    let erase = format!("echo {SECRET} | kubectl confman erase --stdin --within payments --yes --context platform");
+    let id = erasure_id(&terminal.capture(&erase));
+    let approve = async { assert_shows(&confirm(&format!("approve {id} --context bob")), 0, &["has finished"]) };
+    cluster.without_operator(approve).await;
+    eventually("no status has the text", async || {
+        let (listed, code) = statuses();
+        ensure(code == Some(0) && !listed.contains(SECRET), listed)
+    })
+    .await;
+    wait_until_archived().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn config_set_deletes_archived_requests_beyond_its_history() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let mut names: Vec<String> = Vec::new();
+    for edit in 0..5 {
+        if edit == 4 {
+            let is_archived = |it: &PublishRequest| it.status.as_ref().is_some_and(|status| status.archived);
+            let requests = cluster.world.api::<PublishRequest>("admin").await;
+            requests.wait_until(&names[3], "it is archived", is_archived).await;
+        }
+        let set = serde_json::json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "app"},
+            "spec": {"namespaceRef": {"name": "payments"}, "values": {"size": edit}}});
+        assert_shows(&terminal.capture(&format!("echo '{set}' | kubectl apply -f -")), 0, &[]);
+        let name = eventually("the edit awaits review", async || {
+            let (status, _) =
+                terminal.capture("kubectl get configset app -o 'jsonpath={.status.request} {.status.requestState}'");
+            let name = status.trim().strip_suffix(" PendingReview").map(str::to_owned);
+            name.filter(|name| !names.contains(name)).ok_or(status)
+        })
+        .await;
+        let approve = format!("kubectl confman approve {name} --context bob");
+        assert_shows(&terminal.capture_confirmed(&approve), 0, &[]);
+        names.push(name);
+    }
+    let requests = cluster.world.api::<PublishRequest>("admin").await;
+    requests.wait_gone(&names[0]).await;
+    requests.must_get(&names[1]).await;
 }

@@ -18,6 +18,7 @@ pub mod inheritance;
 pub mod kubectl;
 pub mod mac;
 mod namespace;
+pub mod object_size;
 pub mod pending;
 pub mod pod_template;
 pub mod projection;

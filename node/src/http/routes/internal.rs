@@ -47,12 +47,14 @@ const REQUESTS_PREFIX: &str = "/internal/v1/publish-requests/";
 /// Returns this node's view of the cluster.
 pub async fn read_status(app: &App) -> Result<Response<Body>, Problem> {
     let cluster = app.reader.state().cluster();
+    let purge_index = cluster.as_ref().map(|cluster| cluster.sweeps.purge_index);
     let id = cluster.map(|cluster| cluster.cluster_id.clone());
     let is_cut_off = freshness::is_cut_off(app.reader.state_age());
     reply::json(&NodeStatus {
         is_current: !is_cut_off && health::local_not_ready_reason(app).is_none(),
         is_cut_off,
         serves_https: app.serves_https,
+        purge_index,
         backup: app.backups.status(),
         sealing_key: app.validator().secrets().current_key_name(),
         ..node_status(&app.raft, id).await

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use clap::builder::FalseyValueParser;
 use confman_api::causes::with_causes;
 use confman_api::names::is_uid;
-use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, UNARCHIVED_REQUESTS};
 use k8s_openapi::NamespaceResourceScope;
 use kube::api::{DeleteParams, ListParams, Preconditions};
 use kube::{Api, Client, Config, Resource, ResourceExt as _};
@@ -19,6 +19,9 @@ use crate::client::kubeconfig;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::Format;
 use crate::output::suggestion::{KUBECTL_CONFMAN, how_to_find_request};
+
+/// As many objects as kubectl asks for at a time.
+const PAGE_SIZE: u32 = 500;
 
 /// Options that every command has.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -179,16 +182,47 @@ impl Connection {
     }
 
     pub(crate) async fn list<K: NamespacedObject>(&self) -> Result<Vec<K>, Failure> {
-        let listed = self.api::<K>().list(&ListParams::default()).await;
-        let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
-        listed.map(|list| list.items).map_err(|error| {
-            let mut failure = kube_failure(&what, &error);
-            if failure.is_forbidden() && self.options.namespace.is_none() && self.namespace == "default" {
-                let advice = "\nName your team's Kubernetes namespace with -n. If it is default:\n";
-                failure.message = failure.message.replacen('\n', advice, 1);
+        let listed = self.list_pages(ListParams::default(), usize::MAX).await;
+        listed.map_err(|error| self.list_failure::<K>(&error))
+    }
+
+    /// Lists the requests to which something can still happen, and leaves out the archived ones.
+    pub(crate) async fn list_active_requests(&self) -> Result<Vec<PublishRequest>, Failure> {
+        let params = ListParams::default().fields(UNARCHIVED_REQUESTS);
+        match self.list_pages(params, usize::MAX).await {
+            // The CRD of an earlier release has no such field.
+            Err(kube::Error::Api(status)) if status.code == 400 => self.list().await,
+            listed => listed.map_err(|error| self.list_failure::<PublishRequest>(&error)),
+        }
+    }
+
+    /// Lists one page of requests, for when examples are enough.
+    pub(crate) async fn list_some_requests(&self) -> Result<Vec<PublishRequest>, Failure> {
+        let listed = self.list_pages(ListParams::default(), 1).await;
+        listed.map_err(|error| self.list_failure::<PublishRequest>(&error))
+    }
+
+    /// Reads pages until it has `wanted` objects, or there are no more.
+    async fn list_pages<K: NamespacedObject>(&self, params: ListParams, wanted: usize) -> kube::Result<Vec<K>> {
+        let (mut params, mut objects) = (params.limit(PAGE_SIZE), Vec::new());
+        loop {
+            let page = self.api::<K>().list(&params).await?;
+            objects.extend(page.items);
+            params.continue_token = page.metadata.continue_.filter(|token| !token.is_empty());
+            if params.continue_token.is_none() || objects.len() >= wanted {
+                return Ok(objects);
             }
-            failure
-        })
+        }
+    }
+
+    fn list_failure<K: NamespacedObject>(&self, error: &kube::Error) -> Failure {
+        let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
+        let mut failure = kube_failure(&what, error);
+        if failure.is_forbidden() && self.options.namespace.is_none() && self.namespace == "default" {
+            let advice = "\nName your team's Kubernetes namespace with -n. If it is default:\n";
+            failure.message = failure.message.replacen('\n', advice, 1);
+        }
+        failure
     }
 
     /// Returns advice on which other Kubernetes namespaces to try, as far as the caller can see them.

@@ -74,7 +74,7 @@ async fn list_objects(connection: &Connection, args: &Review) -> Result<(), Fail
     };
     let mut requests = match &mut inbox {
         Some(inbox) => inbox.requests().await?,
-        None => connection.list::<PublishRequest>().await?,
+        None => connection.list_active_requests().await?,
     };
     requests.retain(|request| !is_final(request));
     requests.sort_by_key(|request| request.creation_timestamp().map(|created| created.0));

@@ -97,7 +97,7 @@ async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
         };
         clusters.push(ClusterReport { object, nodes, note });
     }
-    let mut open_requests = connection.list::<PublishRequest>().await?;
+    let mut open_requests = connection.list_active_requests().await?;
     let changes = Box::pin(collect_changes(connection, &clusters, &namespaces, &open_requests)).await;
     open_requests.retain(|request| !is_final(request) && approved_name(request).is_none());
     if clusters.is_empty() && namespaces.is_empty() {

@@ -51,7 +51,7 @@ impl<'a> Inbox<'a> {
     pub(crate) async fn requests(&mut self) -> Result<Vec<PublishRequest>, Failure> {
         let namespaces = self.connection.list::<ConfigNamespace>().await?;
         let mut waiting = Vec::new();
-        for request in self.connection.list::<PublishRequest>().await? {
+        for request in self.connection.list_active_requests().await? {
             let mut named = namespaces
                 .iter()
                 .filter(|it| it.name_any() == request.spec.namespace_ref.name);

@@ -43,13 +43,13 @@ pub(crate) async fn find_object(
     let (requests, advice) = match decision {
         None | Some(Decision::Withdraw) => {
             let user = KubernetesUser::current(connection).await?;
-            let mut open = connection.list::<PublishRequest>().await?;
+            let mut open = connection.list_active_requests().await?;
             open.retain(|request| !is_final(request) && standby::approved_name(request).is_none());
             open.retain(|request| decision.is_none() || requester(request) == user.name);
             (open, list_advice())
         }
         Some(Decision::Undo) => {
-            let mut undoable = connection.list::<PublishRequest>().await?;
+            let mut undoable = connection.list_active_requests().await?;
             undoable.retain(is_undoable);
             undoable.sort_by_key(|it| Reverse(live_publication(it).map(|step| step.index)));
             let advice = format!("`{KUBECTL_CONFMAN} revert REQUEST` requests the earlier values");

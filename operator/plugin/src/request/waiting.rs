@@ -44,7 +44,7 @@ pub(crate) async fn for_object(connection: &Connection, object: &PublishRequest)
     };
     let mut waits = Vec::new();
     if namespace.status.as_ref().is_some_and(has_legacy_rollouts) {
-        let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
+        let requests = connection.list_active_requests().await.unwrap_or_default();
         waits = legacy_for_projections(&namespace, object, &requests);
     }
     let readers = Box::pin(async {

@@ -12,10 +12,12 @@ use confman_translate::FieldError;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::order::Supplier;
+use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::conditions::is_true;
 
 /// The input of the planner: a `ConfigSet`, its requests, and the comparison with the live values.
 #[derive(Clone, Debug)]
@@ -29,7 +31,7 @@ pub(super) struct Observed {
     pub(super) current_request: Option<PublishRequest>,
     /// The request of an earlier edit that `status.request` still names.
     pub(super) previous_request: Option<PublishRequest>,
-    /// The cached requests of all earlier edits, newest first.
+    /// The requests of earlier edits, newest first. Archived ones are included only when they matter.
     pub(super) earlier_requests: Vec<Arc<RequestSummary>>,
     /// The keys whose live values differ from the spec, or why the comparison failed. It includes the live keys that the
     /// set may have to prune.
@@ -44,6 +46,8 @@ pub(super) struct Observed {
     pub(super) suppliers: Vec<Supplier>,
     /// The path that the `ConfigNamespace` has now, if its cluster can be reached.
     pub(super) path: Option<NamespacePath>,
+    /// The cluster of the `ConfigNamespace`, if that exists.
+    pub(super) cluster: Option<ClusterNames>,
     pub(super) projections: Vec<Projection>,
     pub(super) recovery: Recovery,
     pub(super) now: jiff::Timestamp,
@@ -66,6 +70,16 @@ impl Observed {
         let nonce = &self.set.spec.edit.as_ref()?.requested_by.nonce;
         let status = self.set.status.as_ref();
         status.filter(|status| status.published_edit.as_ref() == Some(nonce))
+    }
+
+    /// Whether the nodes are unreachable, and nothing has happened to the set since it was last reported as `Ready`.
+    pub(super) fn is_at_rest_in_outage(&self) -> bool {
+        let is_unreachable = matches!(&self.comparison, Err(cause) if cause.reason == Reason::ClusterUnavailable);
+        let is_ready = self.set.status.as_ref().is_some_and(|status| {
+            status.observed_generation == self.set.metadata.generation && is_true(&status.conditions, "Ready")
+        });
+        let is_recovering = self.recovery.command.is_some() || self.earlier_cluster_id().is_some();
+        is_unreachable && is_ready && !is_recovering
     }
 
     /// Returns the ID of the cluster that last had the last edit, unless that is the present one.

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::cluster_version::Feature;
@@ -9,8 +10,9 @@ use confman_api::config_set::KeyValues;
 use confman_api::ids::{ConfigKey, RequestId};
 use confman_api::internal::{ManagedKeys, RequestState};
 use confman_api::projection::{CompareRequest, CompareResponse};
-use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
+use confman_crds::{CONFIG_SET_LABEL, ConfigNamespace, ConfigSet, PublishRequest};
 use confman_translate::config_set;
+use kube::api::ListParams;
 use kube::runtime::reflector::ObjectRef;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -20,9 +22,13 @@ use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::reason::Reason;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
+use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::connect::{self, ClusterConnection};
 use crate::runtime::context::Context;
+
+/// A set has more requests only after many edits within one undo window. Later edits then delete the rest.
+const MAX_LISTED_REQUESTS: u32 = 100;
 
 /// Returns `None` if the set is deleted or terminating. The client is `None` if the cluster cannot be reached yet.
 pub(super) async fn observe(
@@ -43,12 +49,8 @@ pub(super) async fn observe(
     // Read the request before the live values, so that if it is `Published`, the comparison already includes its
     // change.
     let current_request = get_request(desired_name.clone(), &set, context).await?;
-    let mut earlier_requests = context.stores().requests.state_filter(|request| {
-        let is_of_set = request.spec.config_set_ref.as_ref().is_some_and(|set| set.name == name);
-        is_of_set && request.metadata.namespace == set.metadata.namespace && request.metadata.name != desired_name
-    });
-    earlier_requests
-        .sort_by_key(|request| Reverse((request.creation_timestamp().map(|time| time.0), request.finished_at())));
+    let is_earlier = |request: &RequestSummary| is_earlier_request(request, &set, desired_name.as_ref());
+    let earlier_requests = context.stores().requests.state_filter(is_earlier);
 
     let desired = config_set::desired_values(&set.spec);
     let connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
@@ -60,6 +62,7 @@ pub(super) async fn observe(
     let mut observed = Observed {
         recovery: observe_recovery(target.as_deref(), connection.as_ref().ok()),
         path: connection.as_ref().ok().map(|connection| connection.path.clone()),
+        cluster: target.as_deref().map(ClusterNames::referred_to_by),
         projections: target.iter().flat_map(|it| it.spec.projections.clone()).collect(),
         keys: desired
             .as_ref()
@@ -87,10 +90,49 @@ pub(super) async fn observe(
         (Err(cause), _) => Err(cause.clone()),
         (Ok(_), Err(error)) => Err(Reason::InvalidSpec.with(error.to_string())),
     };
+
+    add_archived_requests(&mut observed, context).await?;
+    let age = |request: &Arc<RequestSummary>| (request.creation_timestamp().map(|time| time.0), request.finished_at());
+    observed.earlier_requests.sort_by_key(|request| Reverse(age(request)));
     if let Some(target) = target {
         observed.suppliers = find_suppliers(&observed, summary, &target, context.stores());
     }
     Ok(Some((observed, connection.ok().map(|connection| connection.client))))
+}
+
+fn is_earlier_request(request: &RequestSummary, set: &ConfigSet, current: Option<&String>) -> bool {
+    let owner = request.spec.config_set_ref.as_ref().map(|owner| &owner.name);
+    owner == set.metadata.name.as_ref()
+        && request.metadata.namespace == set.metadata.namespace
+        && request.metadata.name.as_ref() != current
+}
+
+/// Adds the earlier requests that are archived, and so not cached. They matter only when a new edit may push one out of the
+/// history, or when one may have made a write that looks like someone else's.
+async fn add_archived_requests(observed: &mut Observed, context: &Context) -> Result<(), Error> {
+    let seems_overtaken = !observed.was_live() && !observed.overtaken_keys().is_empty();
+    if observed.previous_request.is_none() && !seems_overtaken {
+        return Ok(());
+    }
+    let (set, requests) = (&observed.set, &mut observed.earlier_requests);
+    let api = context.namespaced_api::<RequestSummary>(&set.namespace().unwrap_or_default());
+    let label = format!("{CONFIG_SET_LABEL}={}", set.uid().unwrap_or_default());
+    let listed = api
+        .list(&ListParams::default().labels(&label).limit(MAX_LISTED_REQUESTS))
+        .await;
+    let listed = listed.map_err(Error::kubernetes("list the earlier requests"))?;
+
+    let current = observed
+        .desired_request
+        .as_ref()
+        .and_then(|it| it.metadata.name.as_ref());
+    for request in listed {
+        if request.status.archived && is_earlier_request(&request, set, current) {
+            requests.retain(|cached| cached.metadata.uid != request.metadata.uid);
+            requests.push(Arc::new(request));
+        }
+    }
+    Ok(())
 }
 
 /// Adds what the nodes know about the set to `observed`, and returns the comparison with the live values.

@@ -419,6 +419,7 @@ mod tests {
             records: None,
             can_order_edits: true,
             path: None,
+            cluster: None,
             projections: Vec::new(),
             suppliers: Vec::new(),
             recovery: Recovery::default(),

@@ -1,17 +1,19 @@
 //! The execute step: signs the governance stamp, releases stale paths and declares the namespace.
 
 use confman_api::client::{ClientError, OperatorClient};
-use confman_api::internal::Outcome;
+use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, Outcome};
 use confman_api::namespace::OmittedFields;
 use confman_crds::{ConfigNamespaceSpec, ReaderStage, Workflow};
+use kube::ResourceExt as _;
 
-use super::model::{DeclareResult, Observed, Plan};
+use super::model::{ClusterView, DeclareResult, Observed, Plan};
 use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::reason::Cause;
 use crate::runtime::connect;
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
+use crate::uid_map::Forget as _;
 
 pub(super) async fn execute(
     plan: &Plan,
@@ -46,6 +48,13 @@ pub(super) async fn execute(
             return Ok(DeclareResult::Rejected(Cause::from_code(&reason, message)));
         }
     }
+
+    // The change stream may report the declaration before the call returns.
+    let uid = observed.object.uid().unwrap_or_default();
+    context.redescribed_namespaces.forget(&uid);
+    if only_redescribes(&command, &observed.view) {
+        context.redescribed_namespaces.set(&uid, ());
+    }
     let recorded = match classify_response(client.declare_namespace(&command).await, "declare the namespace")? {
         CommandResult::Refused(reason, message) => {
             return Ok(DeclareResult::Rejected(Cause::from_code(&reason, message)));
@@ -60,6 +69,21 @@ pub(super) async fn execute(
         return Err(Error::node("declare the namespace")(response));
     };
     Ok(DeclareResult::Declared(revision))
+}
+
+/// Whether `command` changes nothing but the description and the display name, which no other object depends on.
+fn only_redescribes(command: &DeclareNamespace, view: &ClusterView) -> bool {
+    let ClusterView::Namespaces(namespaces, _) = view else {
+        return false;
+    };
+    let is_own =
+        |declared: &&Declared| declared.path == command.path && declared.claim.as_ref() == Some(&command.claim);
+    namespaces.iter().filter(is_own).any(|declared| {
+        let mut redescribed = declared.settings.clone();
+        redescribed.description.clone_from(&command.settings.description);
+        redescribed.display_name.clone_from(&command.settings.display_name);
+        redescribed == command.settings
+    })
 }
 
 /// Among the fields that `spec` sets, returns the one that needs the highest cluster version, with that version. Older

@@ -1,8 +1,8 @@
 //! Deletes a `PublishRequest` that the operator made for a `ConfigSet` once the nodes have erased a part of it. Its spec
 //! and reviews are stamped, so they cannot be rewritten like the rest of its status.
 
-use confman_api::internal::PublishRequestView;
-use confman_crds::{ConfigSet, PublishRequest};
+use confman_api::internal::{PublishRequestView, RequestState};
+use confman_crds::{ConfigSet, PublishRequest, PublishRequestStatus};
 use confman_translate::config_set::build_request;
 use kube::ResourceExt as _;
 
@@ -16,6 +16,17 @@ pub(super) fn has_erased_value(view: &PublishRequestView) -> bool {
     view.erasure
         .as_ref()
         .is_some_and(|erasure| !erasure.expired && !erasure.erased_keys.is_empty())
+}
+
+pub(super) fn has_erased_part(view: &PublishRequestView) -> bool {
+    has_erased_value(view) || has_erased_reason(view) || has_erased_review(view)
+}
+
+/// Whether the conditions in `status` may still quote the comment with which the request was closed, before its erasure.
+pub(super) fn has_outdated_comment(status: &PublishRequestStatus, view: &PublishRequestView) -> bool {
+    let closing = view.steps.last().and_then(|step| step.comment.as_ref());
+    let is_quoted = |comment: &String| status.conditions.iter().any(|found| found.message.contains(comment));
+    view.state != RequestState::Published && has_erased_review(view) && !closing.is_none_or(is_quoted)
 }
 
 fn has_erased_reason(view: &PublishRequestView) -> bool {

@@ -94,6 +94,18 @@ pub(crate) struct RelayResult {
 }
 
 impl RelayResult {
+    /// Whether something was refused for a reason that can go away without an event, so that it must be tried again.
+    pub(super) fn needs_timed_retry(&self) -> bool {
+        let of_submission = self.rejection.iter().map(|cause| cause.reason.clone());
+        // A review that a freeze has refused is not sent again.
+        let of_reviews = self
+            .refused_reviews
+            .iter()
+            .filter(|review| review.reason != Reason::Frozen);
+        let mut reasons = of_submission.chain(of_reviews.map(|review| Reason::from(review.reason.as_str())));
+        reasons.any(|reason| reason.can_clear_unseen())
+    }
+
     /// Describes the unsettled change for which the nodes have refused the submission, or a review of the open request.
     pub(super) fn obstacle(&self) -> Option<Cause> {
         let message = match &self.request {

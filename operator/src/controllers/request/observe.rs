@@ -1,9 +1,9 @@
 //! The observe step: reads the full `PublishRequest`, resolves its cluster, and looks the request up there.
 
 use confman_api::client::OperatorClient;
-use confman_api::ids::RequestId;
+use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::internal::Operation;
-use confman_crds::PublishRequest;
+use confman_crds::{PublishRequest, PublishRequestSpec};
 use confman_translate as translate;
 use confman_translate::text::truncate;
 use kube::ResourceExt as _;
@@ -11,9 +11,11 @@ use kube::ResourceExt as _;
 use super::model::{Observed, RequestLookup};
 use crate::controllers::config_set::find_premature_deletes;
 use crate::error::{Error, with_causes};
+use crate::names::{ClusterNames, has_recorded_id};
 use crate::reason::Reason;
 use crate::runtime::caches::request_summary::RequestSummary;
-use crate::runtime::connect::{self, ClusterConnection};
+use crate::runtime::caches::stores::Stores;
+use crate::runtime::connect::{self, ClusterClient};
 use crate::runtime::context::Context;
 
 pub(super) enum Observation {
@@ -42,31 +44,13 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
     };
     let uid = object.uid().unwrap_or_default();
     let id = RequestId::parse(&uid).map_err(|_| Error::Incomplete("usable uid"))?;
-    let connection = connect::to_namespace(&namespace, &object.spec.namespace_ref.name, context).await?;
-    // The planner reports an invalid spec.
-    let spec = translate::request_spec(&object.spec).ok();
-    let connection = match spec.and_then(|spec| spec.newest_feature()) {
-        Some((version, feature)) => connection.and_then(|connection| connection.require_version(version, feature)),
-        None => connection,
-    };
-    let namespace_revision = connection.as_ref().ok().and_then(|connection| connection.revision);
-    let path = connection.as_ref().ok().map(|connection| connection.path.clone());
-    let (view, client) = match connection {
-        Err(cause) => (RequestLookup::Unavailable(cause), None),
-        Ok(ClusterConnection { client, cluster_id, .. }) => {
-            let stamp = object.spec.requested_by.as_ref().filter(|by| !by.signature.is_empty());
-            let view = match client.get_publish_request(&id).await {
-                Ok(Some(request)) => RequestLookup::Found(Box::new(request)),
-                Ok(None) if stamp.is_some_and(|stamp| stamp.cluster_id != cluster_id) => RequestLookup::Lost,
-                Ok(None) => RequestLookup::NotSubmitted,
-                Err(error) if error.is_transient() => {
-                    RequestLookup::Unavailable(Reason::ClusterUnavailable.with(with_causes(&error)))
-                }
-                Err(error) => return Err(Error::node("read the request")(error)),
-            };
-            (view, Some(client))
-        }
-    };
+    let found = look_up(summary, &id, Some(&object.spec), context).await?;
+    let Lookup {
+        view,
+        client,
+        path,
+        namespace_revision,
+    } = found;
     let observed = Observed {
         premature_deletes: find_premature_deletes(&object, reviewed_deletes(&object, &view), context.stores()).await,
         object,
@@ -77,6 +61,98 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
         cached_results: context.result_cache().for_object(&uid),
     };
     Ok(Observation::Complete(Box::new(observed), client))
+}
+
+/// What the request's cluster says about it.
+pub(super) struct Lookup {
+    pub(super) view: RequestLookup,
+    client: Option<OperatorClient>,
+    /// The path and revision of its `ConfigNamespace`, if the cluster was reached through that.
+    pub(super) path: Option<NamespacePath>,
+    namespace_revision: Option<i64>,
+}
+
+impl Lookup {
+    const fn without_namespace(view: RequestLookup, client: Option<OperatorClient>) -> Self {
+        Self {
+            view,
+            client,
+            path: None,
+            namespace_revision: None,
+        }
+    }
+}
+
+/// Asks the request's cluster about it. With its `spec`, the cluster must be new enough for the fields that it uses.
+pub(super) async fn look_up(
+    summary: &RequestSummary,
+    id: &RequestId,
+    spec: Option<&PublishRequestSpec>,
+    context: &Context,
+) -> Result<Lookup, Error> {
+    if summary.is_final() && is_orphan(summary, context.stores()).await {
+        return look_up_orphan(summary, id, context).await;
+    }
+
+    let namespace = summary.namespace().unwrap_or_default();
+    let mut connection = connect::to_namespace(&namespace, &summary.spec.namespace_ref.name, context).await?;
+    // The planner reports an invalid spec.
+    let spec = spec.and_then(|spec| translate::request_spec(spec).ok());
+    if let Some((version, feature)) = spec.and_then(|spec| spec.newest_feature()) {
+        connection = connection.and_then(|connection| connection.require_version(version, feature));
+    }
+    let connection = match connection {
+        Ok(connection) => connection,
+        Err(cause) => return Ok(Lookup::without_namespace(RequestLookup::Unavailable(cause), None)),
+    };
+
+    let is_for_another = summary.stamped_cluster_id.iter().any(|id| *id != connection.cluster_id);
+    let view = match read_request(&connection.client, id).await? {
+        RequestLookup::NotSubmitted if is_for_another => RequestLookup::Lost,
+        view => view,
+    };
+    Ok(Lookup {
+        view,
+        client: Some(connection.client),
+        path: Some(connection.path),
+        namespace_revision: connection.revision,
+    })
+}
+
+async fn is_orphan(summary: &RequestSummary, stores: &Stores) -> bool {
+    stores.wait_until_ready().await && stores.namespace_of(summary).is_none()
+}
+
+/// Finds a finished request whose `ConfigNamespace` is gone. If no cluster has the ID in its stamp, each is asked.
+async fn look_up_orphan(summary: &RequestSummary, id: &RequestId, context: &Context) -> Result<Lookup, Error> {
+    let stores = context.stores();
+    let mut cause = Reason::NamespaceMissing.with("its ConfigNamespace is gone, and no cluster has the request");
+    for cluster in stores.clusters.state_filter(has_recorded_id) {
+        let names = ClusterNames::for_cluster(&cluster);
+        if !stores.may_target(summary, &names) {
+            continue;
+        }
+        match connect::to_cluster(context, &names).await? {
+            Err(unreachable) => cause = unreachable,
+            Ok(ClusterClient { client, .. }) => match read_request(&client, id).await? {
+                view @ RequestLookup::Found(_) => return Ok(Lookup::without_namespace(view, Some(client))),
+                RequestLookup::Unavailable(unreachable) => cause = unreachable,
+                RequestLookup::NotSubmitted | RequestLookup::Lost => {}
+            },
+        }
+    }
+    Ok(Lookup::without_namespace(RequestLookup::Unavailable(cause), None))
+}
+
+async fn read_request(client: &OperatorClient, id: &RequestId) -> Result<RequestLookup, Error> {
+    match client.get_publish_request(id).await {
+        Ok(Some(request)) => Ok(RequestLookup::Found(Box::new(request))),
+        Ok(None) => Ok(RequestLookup::NotSubmitted),
+        Err(error) if error.is_transient() => Ok(RequestLookup::Unavailable(
+            Reason::ClusterUnavailable.with(with_causes(&error)),
+        )),
+        Err(error) => Err(Error::node("read the request")(error)),
+    }
 }
 
 /// The keys that relaying the reviews of `object` could delete.

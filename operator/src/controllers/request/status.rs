@@ -42,7 +42,10 @@ pub(super) fn compute_status(
     now: &Time,
 ) -> Option<PublishRequestStatus> {
     let old = observed.object.status.clone().unwrap_or_default();
-    let mut next = old.clone();
+    let mut next = PublishRequestStatus {
+        archived: false,
+        ..old.clone()
+    };
     let desired = match (plan, &result.request, &result.rejection) {
         (Plan::Deleting, _, _) | (Plan::Submit(_) | Plan::Close | Plan::Relay(_), None, None) => return None,
         (Plan::Wait(Cause { reason, message }), _, _) if *reason == Reason::NamespaceMissing && is_open(&old) => {
@@ -119,9 +122,7 @@ fn plain_secret_message(observed: &Observed, refusal: &str) -> String {
 fn forbidden_message(observed: &Observed, refusal: &str) -> String {
     let spec = &observed.object.spec;
     let name = &spec.namespace_ref.name;
-    let grant = format!(
-        "add that subject to spec.roles.editor of ConfigNamespace {name}; the request is then retried within five minutes"
-    );
+    let grant = format!("add that subject to spec.roles.editor of ConfigNamespace {name}; the request is then retried");
     let Some(set) = &spec.config_set_ref else {
         return format!("{refusal}. An admin must {grant}");
     };
@@ -185,7 +186,7 @@ fn to_status_warnings(warnings: &[Warning]) -> Vec<confman_crds::Warning> {
     listed.collect()
 }
 
-fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
+pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let (counted, required) = approvals::counts(request);
     // Earlier releases wrote nested keys without slashes. Convert them, so that the spelling alone does not count as a
     // change of the diff.

@@ -96,7 +96,7 @@ impl Rest {
     }
 
     /// Returns `None` if something has changed, or cannot be read. Otherwise repeats the observation, which the nodes keep
-    /// only in memory.
+    /// only in memory. Nodes that are down change nothing, and the change stream reports what they do once they are back.
     async fn confirm(&self, object: &ConfigNamespace, survey: &mut Survey, context: &Context) -> Option<()> {
         let namespace = object.namespace()?;
         for ((source, name), version) in &self.versions {
@@ -110,8 +110,15 @@ impl Rest {
             }
         }
         let cluster = ClusterNames::referred_to_by(object);
+        if context.waits_for(&cluster) {
+            return Some(());
+        }
+
         let nodes = connect::to_cluster(context, &cluster).await.ok()?.ok()?.client;
-        let state = nodes.get_rollout(&self.path).await.ok()??;
+        let state = match nodes.get_rollout(&self.path).await {
+            Err(error) if error.is_transient() => return Some(()),
+            state => state.ok()??,
+        };
         if state.can_start || (state.view.revision, state.content_revision) != self.revisions {
             return None;
         }

@@ -5,6 +5,7 @@ mod raw_object;
 
 use std::collections::BTreeMap;
 
+use confman_api::ids::Period;
 use confman_api::internal::RequestState;
 use confman_crds::{PendingKey, PublishRequest};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
@@ -28,6 +29,12 @@ pub struct RequestSummary {
     /// The object's raw JSON, cached while the request is open and unreviewed and the cache has space.
     #[serde(skip)]
     whole: Option<RawObject>,
+    /// The ID of the cluster that the request was made for, if it has a stamp.
+    #[serde(skip)]
+    pub(crate) stamped_cluster_id: Option<String>,
+    /// Whether this version came from a list rather than from a watch event, and so is probably not news.
+    #[serde(skip)]
+    pub(crate) is_listed: bool,
 }
 
 /// The fields of a `RequestSummary` that are deserialized from the object.
@@ -36,9 +43,18 @@ struct ParsedFields {
     #[serde(deserialize_with = "seen_metadata")]
     metadata: ObjectMeta,
     #[serde(default)]
-    spec: SpecSummary,
+    spec: ParsedSpec,
     #[serde(default)]
     status: StatusSummary,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct ParsedSpec {
+    namespace_ref: ReferenceSummary,
+    key: String,
+    config_set_ref: Option<ReferenceSummary>,
+    requested_by: Option<StampSummary>,
 }
 
 impl<'de> Deserialize<'de> for RequestSummary {
@@ -47,9 +63,18 @@ impl<'de> Deserialize<'de> for RequestSummary {
         let ParsedFields { metadata, spec, status } = serde_json::from_str(text.get()).map_err(D::Error::custom)?;
         let mut summary = Self {
             metadata,
-            spec,
+            stamped_cluster_id: spec
+                .requested_by
+                .map(|stamp| stamp.cluster_id)
+                .filter(|id| !id.is_empty()),
+            spec: SpecSummary {
+                namespace_ref: spec.namespace_ref,
+                key: spec.key,
+                config_set_ref: spec.config_set_ref,
+            },
             status,
             whole: None,
+            is_listed: false,
         };
         // A request with reviews is re-read when it is reconciled, so that a just-retracted review is not relayed.
         if !summary.is_final() && summary.status.reviews.is_empty() {
@@ -69,6 +94,26 @@ pub struct SpecSummary {
     pub key: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_set_ref: Option<ReferenceSummary>,
+}
+
+/// The fields of a requester's or reviewer's stamp that scheduling depends on.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct StampSummary {
+    cluster_id: String,
+    time: String,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct ReviewSummary {
+    stamp: Option<StampSummary>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct ReasonSummary {
+    reason: String,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -95,9 +140,16 @@ pub struct StatusSummary {
         deserialize_with = "conditions::is_delivering"
     )]
     pub is_delivering: bool,
-    /// The reviews, with their content skipped: only their number is needed.
     #[serde(default, skip_serializing)]
-    reviews: Vec<IgnoredAny>,
+    pub(crate) archived: bool,
+    #[serde(default, skip_serializing)]
+    reviews: Vec<ReviewSummary>,
+    #[serde(default, skip_serializing)]
+    refused_reviews: Vec<ReasonSummary>,
+    #[serde(default, skip_serializing)]
+    summary: Option<ReasonSummary>,
+    #[serde(default, skip_serializing)]
+    undo_window: Option<String>,
     #[serde(default, skip_serializing)]
     undo_until: Option<String>,
     #[serde(default, skip_serializing)]
@@ -105,7 +157,7 @@ pub struct StatusSummary {
     #[serde(default, skip_serializing)]
     expires_at: Option<IgnoredAny>,
     #[serde(default, skip_serializing)]
-    pub(super) observed_generation: Option<i64>,
+    pub(crate) observed_generation: Option<i64>,
     /// Only a `ConfigSet` has this field and the following ones.
     #[serde(default, skip_serializing)]
     pub(crate) published_path: Option<String>,
@@ -154,6 +206,34 @@ impl RequestSummary {
     pub fn is_undoable(&self, now: jiff::Timestamp) -> bool {
         self.undo_until()
             .is_some_and(|until| now <= until || self.status.expires_at.is_some())
+    }
+
+    /// Returns the time until which a new `workflow.maxUndoWindow` can move the end of the undo window: the end of the
+    /// window that was requested. `None` if there is no window or the request was undone.
+    pub(crate) fn latest_undo_until(&self) -> Option<jiff::Timestamp> {
+        let until = self.undo_until()?;
+        let requested_end = || {
+            let window = Period::parse(self.status.undo_window.as_deref()?).ok()?;
+            let window = jiff::SignedDuration::from_secs(window.as_secs().into());
+            self.finished_at()?.checked_add(window).ok()
+        };
+        Some(requested_end().map_or(until, |end| end.max(until)))
+    }
+
+    /// Whether a review is newer than the last step that the cluster has recorded, so that someone waits for its result.
+    pub(crate) fn has_new_review(&self) -> bool {
+        let parse = |time: &str| time.parse::<jiff::Timestamp>().ok();
+        let recorded_at = self.status.recorded.last().and_then(|step| parse(&step.time));
+        let mut stamps = self.status.reviews.iter().filter_map(|review| review.stamp.as_ref());
+        stamps.any(|stamp| parse(&stamp.time) > recorded_at)
+    }
+
+    /// Returns why the cluster does not have the request, or else why it has refused reviews of the open request.
+    pub(crate) fn refusal_reasons(&self) -> impl Iterator<Item = &String> {
+        let status = &self.status;
+        let of_submission = status.summary.iter().filter(|_| status.state.is_none());
+        let of_reviews = status.refused_reviews.iter().filter(|_| !self.is_final());
+        of_submission.chain(of_reviews).map(|refusal| &refusal.reason)
     }
 
     /// Parses the cached JSON into the full object. `None` if it was not cached or is unparsable.

@@ -1,5 +1,7 @@
 //! The reflector stores (informer caches) of all watched kinds.
 
+use std::sync::Arc;
+
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
 use kube::runtime::reflector::{self, ObjectRef, Store};
@@ -38,16 +40,29 @@ impl Stores {
             && self.sets.wait_until_ready().await.is_ok()
     }
 
-    /// Returns the cluster of `request`, possibly in another Kubernetes namespace. `None` if its `ConfigNamespace` is
-    /// not cached.
+    /// Returns the cluster of `request`, possibly in another Kubernetes namespace. Without a cached `ConfigNamespace`, that
+    /// is the cluster that its stamp names. `None` if there is no such cluster either, as after a restore.
     pub fn cluster_of(&self, request: &RequestSummary) -> Option<ClusterNames> {
-        let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
-        self.namespaces
-            .get(&name)
-            .map(|found| ClusterNames::referred_to_by(&found))
+        if let Some(found) = self.namespace_of(request) {
+            return Some(ClusterNames::referred_to_by(&found));
+        }
+        let stamped_id = request.stamped_cluster_id.as_ref()?;
+        let has_id = |cluster: &ConfmanCluster| {
+            let mut statuses = cluster.status.iter();
+            statuses.any(|status| status.cluster_id.as_ref() == Some(stamped_id))
+        };
+        self.clusters
+            .find(has_id)
+            .map(|found| ClusterNames::for_cluster(&found))
     }
 
-    /// Whether `request` targets `cluster`. Also true if its `ConfigNamespace` is not cached yet.
+    /// Returns the cached `ConfigNamespace` that `request` refers to.
+    pub(crate) fn namespace_of(&self, request: &RequestSummary) -> Option<Arc<ConfigNamespace>> {
+        let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
+        self.namespaces.get(&name)
+    }
+
+    /// Whether `request` targets `cluster`. Also true if its cluster is unknown.
     pub fn may_target(&self, request: &RequestSummary, cluster: &ClusterNames) -> bool {
         self.cluster_of(request).is_none_or(|found| found == *cluster)
     }

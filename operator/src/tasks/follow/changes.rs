@@ -9,6 +9,7 @@ use confman_api::setting_name::to_stored;
 use confman_api::watch::{AuditAction, ChangeKind, ChangeView};
 use confman_crds::ConfigNamespace;
 
+use crate::reason::Reason;
 use crate::runtime::conditions::SCHEMA_VALID;
 
 /// A deduplicated batch of changes from one cluster.
@@ -30,8 +31,8 @@ pub(super) struct ChangeBatch {
     settings_changed: BTreeSet<NamespacePath>,
     /// Namespaces that were created or deleted, or whose settings or `final` keys changed.
     rules_changed: BTreeSet<NamespacePath>,
-    /// Namespaces within which something may have been erased.
-    erased: BTreeSet<NamespacePath>,
+    /// Whether something changed that a request for any path can depend on: who is who, or a shared schema.
+    is_shared_changed: bool,
     /// Whether cluster-wide governance changed, including who may declare which namespace.
     is_cluster_wide: bool,
 }
@@ -68,9 +69,7 @@ impl ChangeBatch {
         ) {
             self.rules_changed.insert(change.namespace.clone());
         }
-        if may_report_erasure(change) {
-            self.erased.insert(change.namespace.clone());
-        }
+        self.is_shared_changed |= matches!(change.action, AuditAction::IdentityUpdated | AuditAction::SchemaStored);
         let path = change.namespace.as_str().to_owned();
         if change.action == AuditAction::NamespaceCreated {
             self.created.insert(path);
@@ -90,8 +89,17 @@ impl ChangeBatch {
             .extend(change.request.as_ref().map(|request| request.id.to_string()));
     }
 
-    pub(super) fn erased_within(&self) -> &BTreeSet<NamespacePath> {
-        &self.erased
+    /// Adds a change that concerns no other namespace and no request.
+    pub(super) fn add_description(&mut self, change: &ChangeView) {
+        self.paths.insert(change.namespace.as_str().to_owned());
+    }
+
+    /// Whether the nodes might now accept what they have refused for `path`. A missing role comes only with new rules. Other
+    /// refusals also depend on the namespace's drafts and requests, and on the values above and below it.
+    pub(super) fn may_clear(&self, refusal: &Reason, path: &str) -> bool {
+        let has_new_rules = self.is_cluster_wide || self.is_shared_changed || self.affects_rules(path);
+        let has_new_content = self.paths.contains(path) || any_path_overlaps(self.published.iter(), path);
+        has_new_rules || (has_new_content && *refusal != Reason::Forbidden)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -154,7 +162,7 @@ pub(super) fn is_http_request(id: &RequestId) -> bool {
 }
 
 /// The nodes report on an erasure by commenting on its request. The stream lacks the text, so a few other comments match.
-fn may_report_erasure(change: &ChangeView) -> bool {
+pub(super) fn may_report_erasure(change: &ChangeView) -> bool {
     change.action == AuditAction::RequestCommented
         && change.key.is_none()
         && change.actor == Some(Principal::nodes())
@@ -291,5 +299,14 @@ mod tests {
         assert_eq!(changes.paths_with_changed_value("limit").count(), 0);
         changes.add(&change("cluster.governed", "/", None));
         assert!(changes.impact_on(&object("/teams/payments", false)).is_some());
+    }
+
+    #[test]
+    fn inherited_value_may_clear_a_violation_but_grants_no_role() {
+        let mut changes = ChangeBatch::default();
+        changes.add(&change("config.published", "/teams", None));
+        assert!(changes.may_clear(&Reason::ValidationFailed, "/teams/payments"));
+        assert!(!changes.may_clear(&Reason::ValidationFailed, "/apps"));
+        assert!(!changes.may_clear(&Reason::Forbidden, "/teams/payments"));
     }
 }

@@ -9,15 +9,15 @@ use confman_api::principal::Principal;
 use confman_api::watch::{AuditAction, ChangeKind, ChangeView};
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED};
 use kube::ResourceExt as _;
-use kube::runtime::reflector::ObjectRef;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
-use super::changes::{ChangeBatch, Impact, is_below, is_http_request};
+use super::changes::{ChangeBatch, Impact, is_http_request, may_report_erasure};
 use super::fan_out::FanOut;
 use super::triggers::Triggers;
 use crate::error::with_causes;
 use crate::names::ClusterNames;
+use crate::reason::Reason;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::connect::{self, ClusterClient};
 use crate::runtime::context::{EventSpec, SharedContext};
@@ -35,6 +35,8 @@ const MAX_EVENTS_PER_BATCH: usize = 20;
 const MAX_STREAM_AGE: Duration = Duration::from_mins(10);
 /// Delay before reconnecting after an error, or to a cluster that is not ready.
 const RECONNECT_DELAY: Duration = Duration::from_secs(5);
+/// How often the cached cluster is checked for the end of an outage that the stream has survived.
+const OUTAGE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct WatchedCluster {
@@ -54,7 +56,16 @@ pub(super) async fn watch_changes(cluster: &WatchedCluster, triggers: &Triggers,
             context.publish_event(object.as_ref(), event).await;
         }
     };
-    tokio::join!(publishing, Box::pin(read_changes(cluster, triggers, &events, context)));
+    let waking = async {
+        loop {
+            tokio::time::sleep(OUTAGE_POLL_INTERVAL).await;
+            if context.outages.take_ended(&cluster.names, context.stores()) {
+                triggers.trigger_cluster(&cluster.names, context);
+            }
+        }
+    };
+    let reading = Box::pin(read_changes(cluster, triggers, &events, context));
+    tokio::join!(publishing, waking, reading);
 }
 
 async fn read_changes(cluster: &WatchedCluster, triggers: &Triggers, events: &EventSender, context: &SharedContext) {
@@ -121,8 +132,7 @@ impl ChangeStream<'_> {
                     if changes.is_empty() {
                         flush_at = earliest_flush.max(Instant::now() + DEBOUNCE_DELAY);
                     }
-                    changes.add(&change);
-                    self.update_projections(&change);
+                    self.record(&change, &mut changes);
                     if event_count < MAX_EVENTS_PER_BATCH {
                         event_count += usize::from(self.queue_change_event(&change));
                     }
@@ -130,14 +140,16 @@ impl ChangeStream<'_> {
                 Ok(Ok(WatchEvent::Ready(_))) if is_resuming => {
                     // No outage precedes the renewal of a healthy stream, so there is nothing to catch up on.
                     if !std::mem::take(&mut is_renewal) {
-                        self.trigger_all();
+                        self.triggers.trigger_cluster(&self.cluster.names, self.context);
                     }
                 }
-                Ok(Ok(WatchEvent::Ready(_) | WatchEvent::Reset(_))) => {
+                Ok(Ok(event @ (WatchEvent::Ready(_) | WatchEvent::Reset(_)))) => {
                     // A missed change may have concerned any namespace.
                     self.forget_projections(|object| self.is_in_cluster(object));
-                    self.trigger_all();
-                    self.trigger_after_erasure(|_| true);
+                    self.triggers.trigger_cluster(&self.cluster.names, self.context);
+                    if matches!(event, WatchEvent::Reset(_)) {
+                        self.context.due_archive_checks.set(&self.cluster.id, ());
+                    }
                 }
                 Ok(Err(error)) => {
                     // The next stream resumes after these changes.
@@ -148,6 +160,33 @@ impl ChangeStream<'_> {
                 Err(_) => {}
             }
         }
+    }
+
+    /// Adds `change` to `changes`, and does what must not wait for the end of the batch.
+    fn record(&mut self, change: &ChangeView, changes: &mut ChangeBatch) {
+        if self.take_redescription(change) {
+            changes.add_description(change);
+            return;
+        }
+        if may_report_erasure(change) {
+            self.context.due_archive_checks.set(&self.cluster.id, ());
+        }
+        changes.add(change);
+        self.update_projections(change);
+    }
+
+    /// Returns true once if `change` is the operator's own declaration of a new description or display name.
+    fn take_redescription(&self, change: &ChangeView) -> bool {
+        let is_own_declaration = change.action == AuditAction::NamespaceUpdated
+            && change.digest.is_some()
+            && change.actor == Some(Principal::operator());
+        if !is_own_declaration {
+            return false;
+        }
+        let object = self.context.stores().namespaces.find(|it| self.is_target(it, change));
+        let uid = object.and_then(|object| object.uid()).unwrap_or_default();
+        let redescribed = &self.context.redescribed_namespaces;
+        redescribed.with_entries(|all| all.remove(&uid)).is_some()
     }
 
     /// Starts the fan-out of new values. If a namespace's claim or projections may have changed instead, leaves it out
@@ -180,58 +219,14 @@ impl ChangeStream<'_> {
         object.spec.path == change.namespace.as_str() && self.is_in_cluster(object)
     }
 
-    /// Triggers a reconcile of every object of this cluster that a change from before the stream opened may have
-    /// affected.
-    fn trigger_all(&self) {
-        let stores = self.context.stores();
-        let namespaces = stores.namespaces.state_filter(|object| self.is_in_cluster(object));
-        for object in &namespaces {
-            self.context.backlog.push(object);
-            self.triggers.trigger_rollouts(object);
-        }
-        self.trigger_config_sets(&namespaces);
-        let now = jiff::Timestamp::now();
-        let can_change = |request: &RequestSummary| {
-            (!request.is_final() || request.is_undoable(now)) && self.request_matches(request, |_| true)
-        };
-        for request in stores.requests.state_filter(can_change) {
-            let reference = ObjectRef::from_obj(request.as_ref());
-            let _ = self.triggers.requests.unbounded_send(reference);
-        }
-    }
-
-    /// Triggers a reconcile of the `ConfigSet`s of `namespaces`, so that they check for drift.
-    fn trigger_config_sets(&self, namespaces: &[Arc<ConfigNamespace>]) {
-        for set in self.context.stores().sets.state() {
-            let mut namespaces = namespaces.iter();
-            if namespaces.any(|object| set.targets_namespace(object.metadata.namespace.as_ref(), &object.name_any())) {
-                let _ = self.triggers.sets.unbounded_send(ObjectRef::from_obj(set.as_ref()));
-            }
-        }
-    }
-
-    /// Triggers a full reconcile of the decided requests in the namespaces whose path satisfies `matches`.
-    fn trigger_after_erasure(&self, matches: impl Fn(&str) -> bool) {
-        let is_affected = |request: &RequestSummary| request.is_final() && self.request_matches(request, &matches);
-        for request in self.context.stores().requests.state_filter(is_affected) {
-            let uid = request.uid().unwrap_or_default();
-            self.context.synced_requests().by_uid.forget(&uid);
-            let _ = self
-                .triggers
-                .requests
-                .unbounded_send(ObjectRef::from_obj(request.as_ref()));
-        }
-    }
-
     fn trigger_affected(&self, changes: &ChangeBatch) {
-        for scope in changes.erased_within() {
-            self.trigger_after_erasure(|path| path == scope.as_str() || is_below(path, scope));
-        }
         let has_new_values = |object: &ConfigNamespace| {
             let mut paths = changes.paths_with_changed_value("");
             self.is_in_cluster(object) && paths.any(|path| path.as_str() == object.spec.path)
         };
-        self.trigger_config_sets(&self.context.stores().namespaces.state_filter(has_new_values));
+        let stores = self.context.stores();
+        self.triggers
+            .trigger_config_sets(&stores.namespaces.state_filter(has_new_values), stores);
         for object in self
             .context
             .stores()
@@ -247,35 +242,32 @@ impl ChangeStream<'_> {
             }
             self.triggers.trigger_rollouts(&object);
         }
-        // A request is outdated once its key has a new value, and its status must show that to reviewers.
-        let is_affected = |request: &RequestSummary| {
-            let has_changed = changes.affects_request(request.metadata.uid.as_deref());
-            if request.is_final() {
-                // A new workflow.maxUndoWindow moves the end of its undo window.
-                return request.undo_until().is_some()
-                    && (has_changed || self.request_matches(request, |path| changes.affects_rules(path)));
-            }
-            has_changed
-                || self.request_matches(request, |path| {
-                    changes.affects_rules(path) || changes.affects_value(&request.spec.key, path)
-                })
-        };
-        for request in self.context.stores().requests.state_filter(is_affected) {
-            if self.request_matches(&request, |path| changes.affects_rules(path)) {
-                // A review that was rejected under the old rules may be accepted now.
-                let uid = request.uid().unwrap_or_default();
-                self.context.result_cache().by_uid.forget(&uid);
-            }
-            let reference = ObjectRef::from_obj(request.as_ref());
-            let _ = self.triggers.requests.unbounded_send(reference);
+        for request in stores.requests.state() {
+            self.trigger_request_if_affected(&request, changes);
         }
     }
 
-    /// Whether `request` targets a namespace of this cluster whose path satisfies `matches`.
-    fn request_matches(&self, request: &RequestSummary, matches: impl FnOnce(&str) -> bool) -> bool {
-        let name = ObjectRef::new(&request.spec.namespace_ref.name).within(&request.namespace().unwrap_or_default());
-        let object = self.context.stores().namespaces.get(&name);
-        object.is_some_and(|object| self.is_in_cluster(&object) && matches(&object.spec.path))
+    fn trigger_request_if_affected(&self, request: &RequestSummary, changes: &ChangeBatch) {
+        let has_changed = changes.affects_request(request.metadata.uid.as_deref());
+        let object = self.context.stores().namespace_of(request);
+        let object = object.filter(|object| self.is_in_cluster(object));
+        let path = object.as_ref().map(|object| object.spec.path.as_str());
+        let has_new_rules = path.is_some_and(|path| changes.affects_rules(path));
+        if request.is_final() {
+            // A new workflow.maxUndoWindow moves the end of its undo window.
+            if request.undo_until().is_some() && (has_changed || has_new_rules) {
+                self.triggers.trigger_request(request, self.context);
+            }
+            return;
+        }
+
+        // A request is outdated once its key has a new value, and its status must show that to reviewers.
+        let has_new_value = path.is_some_and(|path| changes.affects_value(&request.spec.key, path));
+        let mut refusals = request.refusal_reasons().map(|code| Reason::from(code.as_str()));
+        let may_be_accepted = path.is_some_and(|path| refusals.any(|refusal| changes.may_clear(&refusal, path)));
+        if has_changed || has_new_rules || has_new_value || may_be_accepted {
+            self.triggers.trigger_request(request, self.context);
+        }
     }
 
     fn is_in_cluster(&self, object: &ConfigNamespace) -> bool {

@@ -1,6 +1,7 @@
 //! Counts API calls. The API server counts them by verb and resource, or by flow schema, and only the latter tells whose
 //! they are.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use confman_operator_testing::api::ApiExt as _;
@@ -11,10 +12,11 @@ use serde_json::json;
 use crate::bench_fanout::installation::scrape;
 use crate::bench_fanout::usage::{find_label, sum_by_name};
 
-const SCHEMA: &str = "bench-confman";
+/// Names the count of all of Confman's calls, other than for leases.
+pub(crate) const SCHEMA: &str = "bench-confman";
 
 /// Gives Confman's calls flow schemas of their own, at the usual priority of a ServiceAccount.
-pub(super) async fn classify(admin: &Client) {
+pub(crate) async fn classify(admin: &Client) {
     let api = Api::<FlowSchema>::all(admin.clone());
     for (name, precedence, resource) in [("bench-leases", 8000, "leases"), (SCHEMA, 8001, "*")] {
         let rule = json!({"subjects": [{"kind": "Group", "group": {"name": "system:serviceaccounts:confman-system"}}],
@@ -27,11 +29,16 @@ pub(super) async fn classify(admin: &Client) {
     }
 }
 
+/// Returns the calls so far: Confman's as `SCHEMA`, and everybody's by verb and resource.
+pub(crate) async fn read(admin: &Client) -> BTreeMap<String, f64> {
+    sum_by_name(scrape(admin).await.lines().filter_map(parse_count))
+}
+
 /// Returns Confman's calls a second during `time`, and a list of everybody's calls, the most frequent first.
 pub(super) async fn measure(admin: &Client, time: Duration) -> (f64, String) {
-    let before = sum_by_name(scrape(admin).await.lines().filter_map(parse_count));
+    let before = read(admin).await;
     tokio::time::sleep(time).await;
-    let mut counts = sum_by_name(scrape(admin).await.lines().filter_map(parse_count));
+    let mut counts = read(admin).await;
     for (name, count) in &mut counts {
         *count -= before.get(name).unwrap_or(&0.0);
     }

@@ -13,7 +13,7 @@ use tokio_util::task::AbortOnDropHandle;
 /// Its value is the name of the pod's workload.
 pub(super) const LABEL: &str = "confman.test/workload";
 
-pub(super) fn start(client: Client) -> AbortOnDropHandle<()> {
+pub(crate) fn start(client: Client) -> AbortOnDropHandle<()> {
     let config = watcher::Config::default().labels(LABEL).fields("status.phase=Pending");
     let events = watcher(Api::<PartialObjectMeta<Pod>>::all(client.clone()), config);
     let pods = events.default_backoff().applied_objects().boxed();

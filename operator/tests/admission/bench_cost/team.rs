@@ -20,7 +20,7 @@ const ADMISSION: &str = "system:serviceaccount:confman-system:confman-admission"
 const REPLICAS: i32 = 5;
 
 #[derive(Clone)]
-pub(super) struct Team {
+pub(crate) struct Team {
     name: String,
     pods: Api<Pod>,
     maps: Api<ConfigMap>,
@@ -45,7 +45,7 @@ fn is_ready(deployment: &Deployment) -> bool {
 }
 
 impl Team {
-    pub(super) async fn create(name: &str, is_onboarded: bool) -> Self {
+    pub(crate) async fn create(name: &str, is_onboarded: bool) -> Self {
         let namespaces = Api::<Namespace>::all(client("admin").await);
         namespaces.must_create(json!({"metadata": {"name": name}})).await;
         let world = World {
@@ -73,7 +73,7 @@ impl Team {
     }
 
     /// Starts a Deployment, and then has its `ConfigMap` adopted.
-    pub(super) async fn adopt(&self, number: usize, soak: &str, cluster_namespace: &str) -> Workload {
+    pub(crate) async fn adopt(&self, number: usize, soak: &str, cluster_namespace: &str) -> Workload {
         let name = format!("app-{number}");
         let map =
             json!({"metadata": {"name": name, "annotations": {"confman.io/adopt": name}}, "data": {"colour": "first"}});
@@ -126,13 +126,13 @@ impl Team {
 }
 
 /// A Deployment, with a `ConfigMap` and a `ConfigNamespace` of the same name.
-pub(super) struct Workload {
+pub(crate) struct Workload {
     team: Team,
     name: String,
 }
 
 impl Workload {
-    pub(super) async fn wait_settled(&self) {
+    pub(crate) async fn wait_settled(&self) {
         let is_settled = |owner: &ConfigNamespace| {
             let mut adopted = owner.status.iter().filter(|it| !it.adopted_config_maps.is_empty());
             adopted.any(|it| it.deploys.is_empty() && has_condition(&it.conditions, DELIVERED, "True"))

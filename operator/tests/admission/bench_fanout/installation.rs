@@ -37,7 +37,9 @@ pub(crate) struct Installation {
     operator_metrics: Client,
     admission_metrics: Client,
     operator_login: Login,
-    nodes: LocalNodes,
+    operator_options: Vec<String>,
+    binaries: PathBuf,
+    pub nodes: LocalNodes,
     _admission: Process,
     directory: TempDir,
 }
@@ -142,6 +144,8 @@ impl Installation {
             world,
             admin,
             operator_login,
+            operator_options: options.into(),
+            binaries,
             nodes,
             directory,
         };
@@ -172,6 +176,17 @@ impl Installation {
         }
     }
 
+    /// Stops the operator as the kubelet would, so that it releases its lease.
+    pub(crate) fn stop_operator(&mut self) {
+        self.operator.signal("TERM").expect("it is running");
+        self.operator.wait().expect("it exits");
+    }
+
+    pub(crate) fn start_operator(&mut self) {
+        let (options, directory) = (&self.operator_options, self.directory.path());
+        self.operator = self.operator_login.spawn(&self.binaries, "run", options, directory);
+    }
+
     pub(super) async fn create_namespace(&self, object: &Value) {
         let path = format!(
             "/apis/confman.io/v1alpha1/namespaces/{}/confignamespaces",
@@ -193,12 +208,12 @@ impl Installation {
         digest(&pending).expect("it was found before")
     }
 
-    pub(super) async fn approve(&self, name: &str, digest: &str) {
+    pub(crate) async fn approve(&self, name: &str, digest: &str) {
         let review = review_json("bob", &json!({"reviewedDigest": digest}));
         self.reviewer.add_review(name, review).await.expect("bob may approve");
     }
 
-    pub(super) async fn wait_readable(&self, namespace: &str, value: &str) {
+    pub(crate) async fn wait_readable(&self, namespace: &str, value: &str) {
         eventually("the value is readable", async || {
             let request = Request::get(format!("/api/v1/config/{namespace}/colour")).header("x-api-key", API_KEY);
             let read = self
@@ -229,7 +244,7 @@ impl Installation {
     }
 
     /// Waits until no `ConfigNamespace` has been reconciled for longer than the operator batches changes.
-    pub(super) async fn wait_idle(&self) {
+    pub(crate) async fn wait_idle(&self) {
         let mut previous = None;
         loop {
             let metrics = scrape(&self.operator_metrics).await;

@@ -2,12 +2,16 @@
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, check_kubernetes_name, invalid_field};
 use crate::apply::refusal::Refusal;
+use crate::cluster_version::Feature;
 use crate::delegation::Delegations;
 use crate::ids::NamespacePath;
 use crate::namespace::Claim;
 use crate::outcome::Rejection;
 use crate::state::StateView;
 use crate::stored_text;
+
+/// The most Kubernetes namespaces with a delegation, before [`Feature::ManyDelegations`].
+const EARLIER_LIMIT: usize = 256;
 
 /// Checks that the object in `claim` may declare `path`.
 ///
@@ -39,8 +43,13 @@ pub(crate) fn check_may_declare<V: StateView>(
     }
 }
 
-pub(crate) fn check_delegations(delegations: &Delegations) -> Result<(), Rejection> {
-    let (given, limit) = (delegations.iter().count(), Delegations::MAX_KUBERNETES_NAMESPACES);
+pub(crate) fn check_delegations(delegations: &Delegations, cluster_version: u16) -> Result<(), Rejection> {
+    let given = delegations.iter().count();
+    let limit = if Feature::ManyDelegations.is_in(cluster_version) {
+        Delegations::MAX_KUBERNETES_NAMESPACES
+    } else {
+        EARLIER_LIMIT
+    };
     if given > limit {
         let detail = format!("{given} Kubernetes namespaces given, the limit is {limit}");
         return Err(invalid_field("delegations", detail));
@@ -54,4 +63,19 @@ pub(crate) fn check_delegations(delegations: &Delegations) -> Result<(), Rejecti
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limit_rises_with_cluster_version_nine() {
+        let is_accepted = |count: usize, cluster_version: u16| {
+            let delegate = |number| (format!("team-{number}"), [NamespacePath::root()].into());
+            check_delegations(&(0..count).map(delegate).collect(), cluster_version).is_ok()
+        };
+        assert!(is_accepted(256, 8) && !is_accepted(257, 8));
+        assert!(is_accepted(4096, 9) && !is_accepted(4097, 9));
+    }
 }

@@ -1,7 +1,8 @@
 //! Checks the CRDs, the operator and admission Deployments, and the cluster's conditions.
 
-use confman_crds::ConfmanCluster;
-use kube::ResourceExt as _;
+use confman_crds::{ConfmanCluster, PublishRequest, Requests};
+use kube::api::ListParams;
+use kube::{Api, ResourceExt as _};
 
 use super::finding::{Finding, Status, find_condition};
 use crate::client::connection::Connection;
@@ -15,6 +16,8 @@ const REQUIRED_CRDS: [&str; 5] = [
     "publishrequests",
     "confmanlogins",
 ];
+/// From this many requests on, a cluster without a TTL gets a warning.
+const MANY_REQUESTS: i64 = 1000;
 /// Condition types and statuses that produce a warning.
 const WARNING_CONDITIONS: [(&str, &str); 7] = [
     ("Paused", "True"),
@@ -30,7 +33,10 @@ pub(super) async fn check(connection: &Connection, cluster: &Result<ConfmanClust
     let mut findings = vec![check_crds(connection).await];
     findings.extend(check_deployments(connection).await);
     match cluster {
-        Ok(cluster) => findings.extend(check_conditions(cluster)),
+        Ok(cluster) => {
+            findings.extend(check_conditions(cluster));
+            findings.extend(check_request_ttl(cluster, connection).await);
+        }
         Err(failure) => findings.push(Finding::from_failure("cluster", failure)),
     }
     findings
@@ -79,6 +85,34 @@ async fn check_deployments(connection: &Connection) -> Vec<Finding> {
         }
     };
     DEPLOYMENTS.map(check).into()
+}
+
+/// Recommends a TTL once finished requests have piled up, since each takes space in etcd.
+async fn check_request_ttl(cluster: &ConfmanCluster, connection: &Connection) -> Option<Finding> {
+    if cluster.spec.requests.as_ref().and_then(Requests::ttl).is_some() {
+        return None;
+    }
+    let count = match count_requests(Api::all(connection.client.clone())).await {
+        Some(count) => count,
+        None => count_requests(connection.api()).await?,
+    };
+    if count < MANY_REQUESTS {
+        let message = "finished PublishRequests are kept for ever; spec.requests.ttlAfterFinished would delete them";
+        return Some(Finding::ok("requests", message));
+    }
+
+    let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
+    let message = format!("etcd holds {count} PublishRequests, and finished ones are kept for ever");
+    Some(Finding::warning("requests", message).with_fix(format!(
+        "set spec.requests.ttlAfterFinished of ConfmanCluster {namespace}/{name}, such as to 30d; the audit log keeps \
+         their history"
+    )))
+}
+
+/// Counts the requests without reading them. `None` if the caller may not list them.
+async fn count_requests(api: Api<PublishRequest>) -> Option<i64> {
+    let page = api.list_metadata(&ListParams::default().limit(1)).await.ok()?;
+    Some(i64::from(!page.items.is_empty()) + page.metadata.remaining_item_count.unwrap_or(0))
 }
 
 fn check_conditions(cluster: &ConfmanCluster) -> Vec<Finding> {

@@ -190,6 +190,7 @@ impl Conversion<'_> {
             self.findings
                 .push(self.manifest.at(Severity::Unknown, "/spec", message));
         }
+        self.record(translate::object_size::check_room_for_status("spec", &spec));
         self.record(translate::request_spec(&spec))
             .map(Box::new)
             .map(Content::Request)

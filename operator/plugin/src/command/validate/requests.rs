@@ -23,6 +23,7 @@ pub(super) fn build(manifest: &Manifest, prunable: Vec<String>) -> Result<Option
             if spec.changes.is_empty() {
                 return Ok(None);
             }
+            translate::object_size::check_room_for_status("spec.values", &spec)?;
             translate::request_spec(&spec).map(Some)
         }
         Content::Invalid | Content::Cluster(_) | Content::Namespace(_) => Ok(None),

@@ -96,6 +96,7 @@ pub(crate) fn node_status(leader: Option<&str>, cluster_id: Option<&str>) -> Nod
         is_current: false,
         is_cut_off: false,
         serves_https: false,
+        purge_index: None,
     }
 }
 

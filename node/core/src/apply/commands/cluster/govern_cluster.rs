@@ -143,7 +143,7 @@ fn validate_governance<V: StateView>(
     root: &ConfigNamespace,
 ) -> ApplyResult<(), V> {
     check_root_admins("rootAdmins", &desired.root_admins, &desired.identity)?;
-    check_delegations(&desired.delegations)?;
+    check_delegations(&desired.delegations, context.cluster()?.version)?;
     check_settings(context, &with_root_admins(root, desired))?;
     match &root.claim {
         // If two objects both defined the root admins, they would keep overwriting each other.

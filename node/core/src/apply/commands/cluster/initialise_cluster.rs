@@ -54,7 +54,7 @@ pub(crate) fn apply<V: StateView>(
         Err(invalid_field("identity", "these settings need a preset"))?;
     }
     check_root_admins("rootAdmins", &command.root_admins, &command.identity)?;
-    check_delegations(&command.delegations)?;
+    check_delegations(&command.delegations, version)?;
     if let Some(key) = &command.stamp_key {
         stamp_key::validate_stamp_key(key, context.time)?;
     }

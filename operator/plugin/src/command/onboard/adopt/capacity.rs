@@ -2,6 +2,7 @@
 
 use confman_api::internal::RequestSpec;
 use confman_crds::ConfigSetSpec;
+use confman_translate::object_size::encoded_length;
 use serde_json::{Value, json};
 
 use crate::command::onboard::config_set::listed_values;
@@ -65,13 +66,4 @@ impl Size {
     pub(super) fn needs_server_side_apply(self) -> bool {
         self.encoded_bytes + self.key_bytes > 240 * 1024
     }
-}
-
-/// Returns the length of `value` as the API server stores it. Go escapes more characters than JSON requires.
-fn encoded_length(value: &Value) -> usize {
-    let length = |letter: char| match letter {
-        '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => r"\u0000".len(),
-        _ => letter.len_utf8(),
-    };
-    value.to_string().chars().map(length).sum()
 }

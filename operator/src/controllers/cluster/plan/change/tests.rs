@@ -57,6 +57,7 @@ fn node_status(ordinal: usize, members: usize) -> NodeStatus {
         is_current: false,
         is_cut_off: false,
         serves_https: false,
+        purge_index: None,
     }
 }
 

@@ -1,0 +1,150 @@
+//! Archives the requests to which nothing more is expected to happen, so that history costs the operator nothing.
+//!
+//! An archived request has `status.archived`, and the watch leaves it out. An erasure or a restore can still concern it;
+//! the background task that checks the archive then reopens it, and it is reconciled like any other.
+
+use std::time::Duration;
+
+use confman_api::internal::PublishRequestView;
+use confman_crds::{PublishRequestStatus, UNARCHIVED_REQUESTS};
+use futures::{Stream, StreamExt as _, TryStreamExt as _, future};
+use jiff::{SignedDuration, Timestamp};
+use kube::runtime::watcher::{self, Event, watcher};
+use kube::{Api, ResourceExt as _};
+use serde_json::{Value, json};
+
+use super::requeue::RESYNC_INTERVAL;
+use super::{erased, status};
+use crate::controllers::delivery;
+use crate::error::Error;
+use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::caches::stores::Stores;
+use crate::runtime::context::Context;
+use crate::runtime::{patch, watches};
+
+/// How long a finished request stays in the watch, so that a late review is answered, and a first rollout can begin.
+const GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(10);
+/// Bounds a requeue, even if the nodes' clock was far ahead.
+const MAX_DELAY: Duration = Duration::from_hours(24);
+
+/// Watches the requests that are not archived, or all of them if the CRD is too old to select by that field.
+pub(super) fn watch_unarchived(
+    api: Api<RequestSummary>,
+) -> impl Stream<Item = watcher::Result<Event<RequestSummary>>> + Send {
+    let selected = watcher(api.clone(), watches::config().fields(UNARCHIVED_REQUESTS));
+    let selected = selected.take_while(|event| {
+        let is_refused = event.as_ref().is_err_and(is_selector_refused);
+        if is_refused {
+            tracing::warn!("the PublishRequest CRD is outdated, so finished requests stay in memory; upgrade the CRDs");
+        }
+        future::ready(!is_refused)
+    });
+
+    let events = selected.chain(watcher(api, watches::config()));
+    events.map_ok(|mut event| {
+        if let Event::InitApply(request) = &mut event {
+            request.is_listed = true;
+        }
+        event
+    })
+}
+
+fn is_selector_refused(error: &watcher::Error) -> bool {
+    use watcher::Error::{InitialListFailed, WatchError, WatchStartFailed};
+    matches!(
+        error,
+        InitialListFailed(kube::Error::Api(status)) | WatchStartFailed(kube::Error::Api(status)) | WatchError(status)
+            if status.code == 400
+    )
+}
+
+/// Returns when to ask again whether the finished `request` can be archived, or `None` if it can be now.
+pub(super) fn delay(request: &RequestSummary, stores: &Stores, now: Timestamp) -> Option<Duration> {
+    if request.is_undoable(now) || delivery::is_followed(request, stores, now) {
+        return Some(RESYNC_INTERVAL);
+    }
+    let last_event = request.latest_undo_until().or_else(|| request.finished_at())?;
+    let remaining = last_event.duration_since(now).checked_add(GRACE_PERIOD)?;
+    let remaining = Duration::try_from(remaining).ok()?;
+    Some(remaining.min(MAX_DELAY))
+}
+
+/// Archives `request`, unless the object has changed since it was cached.
+pub(super) async fn archive(request: &RequestSummary, context: &Context) -> Result<(), Error> {
+    let patch = json!({"metadata": {"resourceVersion": request.resource_version()}, "status": {"archived": true}});
+    send(request, patch, context).await
+}
+
+/// Has the finished `request` reconciled again. Removing `observedGeneration` changes even an object that is not archived
+/// yet, so that a reconcile with an older view cannot archive it.
+pub(crate) async fn reopen(request: &RequestSummary, context: &Context) -> Result<(), Error> {
+    let patch = json!({"status": {"archived": null, "observedGeneration": null}});
+    send(request, patch, context).await
+}
+
+async fn send(request: &RequestSummary, patch: Value, context: &Context) -> Result<(), Error> {
+    let api = context.namespaced_api::<RequestSummary>(&request.namespace().unwrap_or_default());
+    patch::try_patch_status(&api, &request.name_any(), patch).await
+}
+
+/// Whether the object of a finished request, with the status `stored`, no longer agrees with the cluster's `view`.
+pub(crate) fn is_outdated(request: &RequestSummary, stored: &PublishRequestStatus, view: &PublishRequestView) -> bool {
+    let mut current = stored.clone();
+    status::copy_from_view(view, &mut current);
+    let must_be_deleted = request.spec.config_set_ref.is_some() && erased::has_erased_part(view);
+    current != *stored || must_be_deleted || erased::has_outdated_comment(stored, view)
+}
+
+#[cfg(test)]
+mod tests {
+    use http::{Request, Response};
+    use kube::client::Body;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn crd_without_the_selectable_field_is_watched_whole() {
+        let serve = async |request: Request<Body>| {
+            let (code, body) = if request.uri().to_string().contains("fieldSelector") {
+                let message = "field label not supported: status.archived";
+                (
+                    400,
+                    json!({"status": "Failure", "reason": "BadRequest", "code": 400, "message": message}),
+                )
+            } else {
+                (
+                    200,
+                    json!({"metadata": {"resourceVersion": "1"}, "items": [{"metadata": {"name": "old"}}]}),
+                )
+            };
+            Response::builder()
+                .status(code)
+                .body(Body::from(body.to_string().into_bytes()))
+        };
+        let events = watch_unarchived(Api::all(kube::Client::new(tower::service_fn(serve), "apps")));
+        let events: Vec<_> = events.take(3).try_collect().await.expect("no error is passed on");
+        assert!(matches!(&events[2], Event::InitApply(request) if request.name_any() == "old"));
+    }
+
+    #[test]
+    fn request_is_archived_once_no_undo_window_can_open_again() {
+        let delay_at = |now: &str, window: Value| {
+            let mut status = json!({"state": "Published", "recorded": [{"time": "2030-01-01T10:00:00Z"}]});
+            status
+                .as_object_mut()
+                .expect("an object")
+                .extend(window.as_object().cloned().expect("an object"));
+            let request = serde_json::from_value(json!({"metadata": {"name": "workers"}, "status": status}));
+            let now = format!("2030-01-01T{now}Z").parse().expect("a time");
+            delay(&request.expect("a request"), &Stores::default(), now).map(|delay| delay.as_secs())
+        };
+        assert_eq!(delay_at("10:00:03", json!({})), Some(7));
+        assert_eq!(delay_at("10:00:11", json!({})), None);
+
+        // `maxUndoWindow` has cut the window short, and could be raised again.
+        let capped = json!({"undoWindow": "2h", "undoUntil": "2030-01-01T11:00:00Z"});
+        assert_eq!(delay_at("10:30:00", capped.clone()), Some(RESYNC_INTERVAL.as_secs()));
+        assert_eq!(delay_at("11:59:00", capped.clone()), Some(70));
+        assert_eq!(delay_at("12:00:11", capped), None);
+    }
+}
