@@ -7,6 +7,7 @@ use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::json;
 
+use crate::governance::set_governance_reviews;
 use crate::proxy::{Proxy, ProxyMode};
 use crate::world::{CLUSTER, World, request_for};
 
@@ -105,9 +106,10 @@ async fn archived_request_stops_being_ready_when_its_cluster_is_replaced() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn parent_edit_retries_refusals_only_if_it_can_clear_them() {
-    let mut world = World::serving(1).await;
+    let mut world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     world.create_namespace("teams", "/teams", "platform").await;
     world.wait_namespace("teams", "Ready").await;
+    world.declare_payments(json!({})).await;
     world.submit("refused", "eve", request_for("colour")).await;
     world.wait_reason("refused", "Forbidden").await;
     let proxy = world.restart_operator_behind(ProxyMode::Passthrough, "again").await;
@@ -143,8 +145,9 @@ async fn parent_edit_retries_refusals_only_if_it_can_clear_them() {
         .expect("it was reconciled");
     assert!(child["endedSecondsAgo"].as_u64() >= Some(5), "{child}");
 
-    let roles = json!({"roles": {"editor": ["user:ada", "user:eve"], "publisher": ["user:bob"]}});
+    let roles = json!({"roles": {"editor": ["user:ada", "user:eve"], "publisher": ["user:bob", "user:cleo"]}});
     world.change_namespace("teams", "platform", roles).await;
+    set_governance_reviews(&world, "teams", &[("deputy", Decision::Approve)]).await;
     world.wait_state("refused", "PendingReview").await;
 }
 
