@@ -30,7 +30,7 @@ pub struct Entry {
 pub struct ImportResult {
     /// The imported keys and their values. Empty if any message is an error.
     pub entries: BTreeMap<ConfigKey, Entry>,
-    /// The keys that were left out as credentials.
+    /// The keys that the sources have, but that were left out, such as credentials. An import must not delete them.
     pub skipped: BTreeSet<ConfigKey>,
     pub lists: ListNames,
     /// The keys with a placeholder where a credential could be, unless the `credentials` option decided.
@@ -142,6 +142,11 @@ pub fn import(sources: &[SourceFile<'_>], options: &Options) -> ImportResult {
         result.entries.clear();
     }
     result.entries.retain(|key, _| !result.skipped.contains(key));
+    let skipped_keys = report
+        .skipped_names
+        .iter()
+        .filter_map(|name| ConfigKey::parse(name).ok());
+    result.skipped.extend(skipped_keys);
     result.messages = report.finish();
     result
 }

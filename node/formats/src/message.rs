@@ -101,11 +101,13 @@ pub(crate) fn excerpt(text: &str) -> String {
     }
 }
 
-/// Collects a bounded number of messages.
+/// Collects a bounded number of messages, and the names that a reader leaves out.
 #[derive(Default)]
 pub(crate) struct Report {
     /// Name of the file being imported, which is copied into each added message.
     pub(crate) file: String,
+    /// The names that the file has, but whose values cannot be imported.
+    pub(crate) skipped_names: Vec<String>,
     messages: Vec<Message>,
     /// Number of messages added per severity, including the dropped ones.
     counts: [usize; 3],

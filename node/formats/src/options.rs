@@ -69,6 +69,8 @@ pub enum NumberMode {
     Text,
     /// As a number, unless that would round it.
     Number,
+    /// Like `Number`, but an integer with a leading zero is octal, as in YAML 1.1.
+    Octal,
 }
 
 /// How to read `yes`, `no`, `on` and `off` in YAML.

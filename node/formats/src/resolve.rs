@@ -191,33 +191,57 @@ impl ValueResolver<'_> {
         let mask = |digits: &str| if is_secret { "***".to_owned() } else { excerpt(digits) };
         let written = mask(&number.source_text);
         let as_text = |message: Message| message.suggest("numbers", "text", "keeps such numbers as text, as written");
-        let Some(canonical) = number.json.as_deref().and_then(|json| canonical_json_text(json).ok()) else {
+
+        let octal = number.octal_value().map(|value| value.to_string());
+        let is_read_as_octal = mode == Some(NumberMode::Octal) && number.has_leading_zero();
+        if is_read_as_octal && octal.is_none() {
+            let description = format!("{written} is kept as text, because it cannot be read as an octal number");
+            self.report_at(Message::warning(description), path, line);
+            return text;
+        }
+
+        let json = if is_read_as_octal { &octal } else { &number.json };
+        let Some(canonical) = json.as_deref().and_then(|json| canonical_json_text(json).ok()) else {
             if mode != Some(NumberMode::Text) {
                 let description = format!("{written} is kept as text, because a JSON number cannot hold it exactly");
                 self.report_at(as_text(Message::warning(description)), path, line);
             }
             return text;
         };
+
         let stored = mask(&canonical);
+        // Below 8, the octal reading is no other choice.
+        let octal = octal.filter(|octal| *octal != canonical).map(|octal| mask(&octal));
         let (message, value) = match (mode, number.spelling) {
             _ if canonical == number.source_text => return canonical,
-            (Some(NumberMode::Number), _) | (_, NumberSpelling::Irrelevant) => return canonical,
+            (Some(NumberMode::Number | NumberMode::Octal), _) | (_, NumberSpelling::Irrelevant) => return canonical,
             (Some(NumberMode::Text), _) => return text,
             (None, NumberSpelling::Number) => (
                 Message::warning(format!("{written} is read as the number {stored}")),
                 canonical,
             ),
-            (None, NumberSpelling::Ambiguous) => (
-                Message::error(format!("{written} could be text or the number {stored}")),
-                text,
-            ),
+            (None, NumberSpelling::Ambiguous) => {
+                let as_octal = octal.as_ref().map(|octal| format!(", or {octal} if it is octal"));
+                let as_octal = as_octal.unwrap_or_default();
+                let description = format!("{written} could be text or the number {stored}{as_octal}");
+                (Message::error(description), text)
+            }
             (None, NumberSpelling::Text) => {
+                let read = octal.as_ref().unwrap_or(&stored);
                 let description =
-                    format!("{written} is read as text, as in YAML 1.2; in YAML 1.1 it is the number {stored}");
+                    format!("{written} is read as text, as in YAML 1.2; in YAML 1.1 it is the number {read}");
                 (Message::warning(description), text)
             }
         };
-        let message = as_text(message).suggest("numbers", "number", "reads them as decimal numbers");
+
+        let mut message = as_text(message).suggest("numbers", "number", "reads them as decimal numbers");
+        if octal.is_some() {
+            message = message.suggest(
+                "numbers",
+                "octal",
+                "reads a leading zero as octal, as Kubernetes and Spring do",
+            );
+        }
         self.report_at(message, path, line);
         value
     }

@@ -229,6 +229,8 @@ fn explain_yaml_error(text: &str, error: ParseError) -> ParseError {
 fn parser_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), ParseError>> {
     let mut options = granit_parser::Options::default();
     options.set_emit_comments(false);
+    // The parsers of Spring, Go and Python add no line break to a block that ends the file without one.
+    options.block_scalar_eof_without_line_feed = true;
     let events = Parser::new_from_str_with_options(text, options);
     events.map(|event| {
         event.map_err(|error| ParseError {

@@ -49,6 +49,23 @@ pub(crate) struct Number {
     pub(crate) spelling: NumberSpelling,
 }
 
+impl Number {
+    /// Returns whether this is an integer of several digits that starts with a zero, such as `0644` or `089`.
+    pub(crate) fn has_leading_zero(&self) -> bool {
+        let digits = self.source_text.trim_start_matches(['+', '-']);
+        let is_integer = digits.bytes().all(|byte| byte.is_ascii_digit() || byte == b'_');
+        is_integer && digits.len() > 1 && digits.starts_with('0')
+    }
+
+    /// Returns the value that YAML 1.1 reads, if it takes the number for octal.
+    pub(crate) fn octal_value(&self) -> Option<i64> {
+        if !self.has_leading_zero() {
+            return None;
+        }
+        i64::from_str_radix(&self.source_text.replace('_', ""), 8).ok()
+    }
+}
+
 /// How to interpret a number that is not written in canonical form.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum NumberSpelling {

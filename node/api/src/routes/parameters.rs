@@ -204,7 +204,10 @@ pub(super) const PARSE_PARAMS: &[Parameter] = &[
         "duplicates",
         "first or last: which value to keep when a name is repeated",
     ),
-    parameter("numbers", "text or number: how to read ambiguous numbers such as 1.10"),
+    parameter(
+        "numbers",
+        "text, number or octal: how to read ambiguous numbers such as 1.10 and 0644",
+    ),
     parameter("booleans", "text or boolean: how to read yes, no, on and off in YAML"),
     parameter(
         "quotes",

@@ -57,8 +57,8 @@ fn documents_are_the_same_however_the_file_is_saved() {
         (Jsonc, "[1,]\n// end", json!([[1]])),
         (
             Yaml,
-            "a: 1\n---\n---\né: |\n  b\n  c",
-            json!([{"a": 1}, {"é": "b\nc\n"}]),
+            "a: 1\n---\n---\né: |\n  b\n  c\nd: 2",
+            json!([{"a": 1}, {"é": "b\nc\n", "d": 2}]),
         ),
         (
             Yaml,
@@ -92,6 +92,14 @@ fn documents_are_the_same_however_the_file_is_saved() {
         for bytes in saved_forms(text) {
             assert_eq!(values(&parse(content_type, &bytes).expect(text)), expected, "{bytes:?}");
         }
+    }
+}
+
+#[test]
+fn last_yaml_block_ends_as_the_file_does() {
+    for (text, expected) in [("a: |\n  b", "b"), ("a: |\n  b\n", "b\n")] {
+        let found = values(&parse(Yaml, text.as_bytes()).expect(text));
+        assert_eq!(found, json!([{"a": expected}]), "{text}");
     }
 }
 

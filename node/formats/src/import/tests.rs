@@ -147,6 +147,8 @@ a.properties | a=1\n#---\na=2 | error 3 document format | document=1 | "1"
 a.properties | a="b" | warning 1 quotes | quotes=strip | "b"
 a.yaml | a: 1.10 | error 1 numbers | numbers=text | "1.10"
 a.yaml | a: 0755 | error 1 numbers | numbers=number | 755
+a.yaml | a: 0644 | error 1 numbers | numbers=octal | 420
+a.yaml | a: -0_644 | warning 1 numbers | numbers=octal | -420
 a.yaml | a: 1_000 | warning 1 numbers | numbers=number | 1000
 a.yaml | a: no | warning 1 booleans | booleans=boolean | false
 a.json | {"a": 1.10} | warning 1 numbers | numbers=text | "1.10"
@@ -168,6 +170,33 @@ fn ambiguous_input_reports_line_and_resolving_option() {
         assert_eq!(findings(name, text, option), [""; 0], "{text}");
         assert_eq!(values(name, text, option), json!({"a": resolved}), "{text}");
     }
+}
+
+#[test]
+fn octal_reading_is_named_and_changes_no_other_number() {
+    let imported = import_file("values.yaml", "defaultMode: 0644\n", "");
+    let message = imported.messages.last().expect("an error");
+    assert_eq!(
+        message.text,
+        "0644 could be text or the number 644, or 420 if it is octal"
+    );
+    assert!(message.fixes.iter().any(|fix| fix.value == Some("octal")));
+
+    let text = "a: [0644, 644, 0, 0.50, 0x10, 089]\n";
+    let expected = json!({"a": [420, 644, 0, 0.5, 16, "089"]});
+    assert_eq!(values("a.yaml", text, "numbers=octal"), expected);
+    assert_eq!(findings("a.yaml", text, "numbers=octal"), ["warning 1"]);
+}
+
+#[test]
+fn azure_item_that_is_left_out_counts_as_skipped() {
+    let snapshot = "application/vnd.microsoft.appconfig.snapshot-ref+json";
+    let export = json!([
+        {"key": "Base", "value": "{}", "content_type": snapshot},
+        {"key": "Port", "value": "1"},
+    ]);
+    let skipped = import_file("a.json", export.to_string(), "").skipped;
+    assert_eq!(skipped, BTreeSet::from([ConfigKey::parse("Base").expect("a key")]));
 }
 
 #[test]
@@ -376,7 +405,7 @@ a.ini | [a]\nb = 1\nb = 2 | flatten=. | error 3 a.b: duplicate key
 .env | OPTS=-Dname='a #1' | - | warning 1 OPTS: the value is cut at a #
 a.ini | a = {"b": "c ;d"} | quotes=strip | warning 1 a: the value is cut at a ;
 a.yaml | m: {token: abc123xyz, ratio: 2.0} | credentials=allow | warning 1 m.ratio: 2.0 is read as the number 2
-a.yaml | m: [{name: TOKEN, value: 0123}] | credentials=allow | error 1 m[0].value: *** could be text or the number ***
+a.yaml | m: [{name: TOKEN, value: 0123}] | credentials=allow | error 1 m[0].value: *** could be text or the number ***, or *** if it is octal
 a.yaml | m: {a: [on]} | - | warning 1 m.a[0]: on is read as text
 a.yaml | a: {token: changeme, db: {password: hunter2}} | - | error 1 a.db.password: this looks like a credential
 a.yaml | a: {token: changeme} | - | warning 1 a.token: this looks like a placeholder

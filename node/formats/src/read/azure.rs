@@ -95,7 +95,10 @@ pub(crate) fn read_members(items: &[Node], options: &Options, report: &mut Repor
                 deduplicate(&mut node, Path::Root(name), options, report);
                 members.push((folders::stored_name(name, separator), node));
             }
-            Err(message) => report.add(message.at_line(item.line).for_key(key)),
+            Err(message) => {
+                report.add(message.at_line(item.line).for_key(key));
+                report.skipped_names.push(folders::stored_name(name, separator));
+            }
         }
         let tags = item.member("tags").map(|tags| &tags.value);
         has_tags |= matches!(tags, Some(Value::Map(tags)) if !tags.is_empty());

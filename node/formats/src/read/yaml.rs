@@ -97,10 +97,11 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
             .tag()
             .map_or(Ok(false), |tag| is_string_tag(tag, line, self.dialect))?;
         let value = if let Some((text, style)) = event.scalar() {
+            if self.dialect == Dialect::Go && matches!(style, ScalarStyle::Folded | ScalarStyle::Literal) {
+                self.check_block_end(span)?;
+            }
             if self.dialect == Dialect::Go && style == ScalarStyle::Folded {
-                Value::Styled(self.end_block_like_go(text, span)?.to_owned(), style)
-            } else if self.dialect == Dialect::Go && style == ScalarStyle::Literal {
-                Value::Text(self.end_block_like_go(text, span)?.to_owned())
+                Value::Styled(text.to_owned(), style)
             } else if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
                 Value::Text(text.to_owned())
             } else if self.dialect == Dialect::Go && resolve_plain_scalar(text) != Value::Null {
@@ -134,19 +135,17 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
         Ok(node)
     }
 
-    /// The parser adds a line break to a block that ends the source without one. Go does not.
-    fn end_block_like_go<'b>(&self, block: &'b str, span: Span) -> Result<&'b str, ParseError> {
+    /// Refuses a block that ends the source with an unfinished line of white space, on which parsers disagree.
+    fn check_block_end(&self, span: Span) -> Result<(), ParseError> {
         let is_at_end = span.end.byte_offset() == Some(self.source.len());
-        if !is_at_end || self.source.ends_with('\n') {
-            return Ok(block);
-        }
-        if self.source.trim_end_matches([' ', '\t']).ends_with('\n') {
+        let is_unfinished = !self.source.ends_with('\n');
+        if is_at_end && is_unfinished && self.source.trim_end_matches([' ', '\t']).ends_with('\n') {
             return Err(ParseError::new(
                 span.end.line(),
                 "the last line has only white space; remove it",
             ));
         }
-        Ok(block.strip_suffix('\n').unwrap_or(block))
+        Ok(())
     }
 
     fn read_members(&mut self, depth: usize) -> Result<Members, ParseError> {

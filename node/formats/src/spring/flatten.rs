@@ -101,16 +101,16 @@ pub(super) fn member_name(parent: &str, member: &str) -> String {
 
 /// Returns a JSON number if that is exact, and otherwise the text. A leading zero means octal, as in YAML 1.1.
 pub(super) fn number_to_json(number: Number) -> Json {
-    let octal = number.source_text.strip_prefix('0');
-    if let Some(Ok(value)) = octal.map(|digits| u64::from_str_radix(digits, 8)) {
+    if let Some(value) = number.octal_value() {
         return value.into();
+    }
+    if number.has_leading_zero() {
+        return number.source_text.into();
     }
     let json = number.json.unwrap_or_default();
     let is_integer = !json.contains(['.', 'e', 'E']);
     match json.parse::<serde_json::Number>() {
-        Ok(value) if !(is_integer && (value.is_f64() || octal.is_some_and(|it| it.starts_with(char::is_numeric)))) => {
-            value.into()
-        }
+        Ok(value) if !(is_integer && value.is_f64()) => value.into(),
         Ok(_) | Err(_) => number.source_text.into(),
     }
 }

@@ -28,6 +28,20 @@ fn sources(own: &Value, inherited: &Value) -> Result<Value, SpringError> {
 }
 
 #[test]
+fn block_that_ends_a_file_gains_no_line_break() {
+    for (file, hosts) in [
+        ("hosts: >\n  a,\n  b", "a, b"),
+        ("hosts: |\n  a,\n  b", "a,\nb"),
+        ("hosts: |+\n  a", "a"),
+        ("hosts: |\n  a\n  ", "a\n"),
+        ("hosts: >\n  a,\n  b\n", "a, b\n"),
+    ] {
+        let found = sources(&json!({"application.yml": file, "port": 1}), &json!({})).expect("sources");
+        assert_eq!(found[1][1], json!({"hosts": hosts}), "{file}");
+    }
+}
+
+#[test]
 fn values_are_flattened_as_in_spring() {
     let own = json!({
         "server": {"port": 1, "ssl": {}, "hosts": [], "name": null},
