@@ -3,6 +3,7 @@
 
 pub(crate) mod manifests;
 pub(crate) mod search;
+pub(crate) mod skipped;
 
 use std::io::Read as _;
 use std::num::NonZeroUsize;
@@ -21,6 +22,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use strum::VariantNames;
 
+use self::skipped::SkippedFiles;
 use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
@@ -68,7 +70,7 @@ pub(crate) struct Files {
     /// Which value to keep when a name occurs more than once.
     #[arg(long, value_parser = enum_parser::<DuplicatePolicy>(), help_heading = PARSING_HELP_HEADING)]
     duplicates: Option<DuplicatePolicy>,
-    /// Whether to read values such as 1.10, 1.0 and 0755 as text or as numbers.
+    /// Whether to read values such as 1.10, 1.0 and 0755 as text or as numbers; with octal, 0755 is 493.
     #[arg(long, value_parser = enum_parser::<NumberMode>(), help_heading = PARSING_HELP_HEADING)]
     numbers: Option<NumberMode>,
     /// Whether to read yes, no, on and off in YAML as text or as booleans.
@@ -121,22 +123,27 @@ impl Files {
     }
 
     /// Reads and parses all sources, and prints the importer's messages. Contacts Kubernetes only for a `ConfigMap`.
-    pub(crate) async fn import(&self, options: &Options) -> Result<ImportResult, Failure> {
-        let mut files = Vec::new();
-        for path in &self.from_file {
-            if path.is_dir() {
-                self.add_directory(path, &[], &mut files)?;
-            } else {
-                files.push(load_file(path, None)?);
-            }
-        }
+    pub(crate) async fn import(&self, options: &Options) -> Result<(ImportResult, SkippedFiles), Failure> {
+        let (mut files, skipped) = self.load_paths()?;
         if let Some(name) = &self.from_configmap {
             files.extend(load_config_map(&Connection::open(options)?, name).await?);
         }
         if files.is_empty() {
             print_notice("warning: there are no files to import");
         }
-        self.parse_files(&files)
+        Ok((self.parse_files(&files)?, skipped))
+    }
+
+    fn load_paths(&self) -> Result<(Vec<LoadedFile>, SkippedFiles), Failure> {
+        let (mut files, mut skipped) = (Vec::new(), SkippedFiles::new(self.flatten.clone()));
+        for path in &self.from_file {
+            if path.is_dir() {
+                self.add_directory(path, &[], &mut files, &mut skipped)?;
+            } else {
+                files.push(load_file(path, None)?);
+            }
+        }
+        Ok((files, skipped))
     }
 
     pub(crate) fn config_map(&self) -> Option<&str> {
@@ -184,7 +191,13 @@ impl Files {
     }
 
     /// Adds the files of `directory` to `files`. `parents` is its path relative to the `--from-file` directory.
-    fn add_directory(&self, directory: &Path, parents: &[String], files: &mut Vec<LoadedFile>) -> Result<(), Failure> {
+    fn add_directory(
+        &self,
+        directory: &Path,
+        parents: &[String],
+        files: &mut Vec<LoadedFile>,
+        skipped: &mut SkippedFiles,
+    ) -> Result<(), Failure> {
         let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = entries.map_err(|error| read_error(directory, &error))?;
         entries.sort_by_key(std::fs::DirEntry::file_name);
@@ -193,7 +206,6 @@ impl Files {
         let is_volume = directory.join("..data").is_dir();
         for entry in entries {
             let path = entry.path();
-            let skip = |why: &str| print_notice(&sanitize(&format!("warning: {}: skipped: {why}", path.display())));
             let Ok(name) = entry.file_name().into_string() else {
                 return Err(read_error(&path, &"its name is not UTF-8"));
             };
@@ -202,17 +214,27 @@ impl Files {
             }
             let is_hidden = name.starts_with('.') && !is_volume;
             let names = [parents, &[name]].concat();
+            let key = names.join(self.flatten.as_deref().unwrap_or_default());
             if is_hidden {
-                skip("it is hidden; name it with another --from-file to import it");
+                self.skip(
+                    &path,
+                    key,
+                    "it is hidden; name it with another --from-file to import it",
+                    skipped,
+                );
             } else if path.is_file() {
-                let key = names.join(self.flatten.as_deref().unwrap_or_default());
                 files.push(load_file(&path, Some(key))?);
             } else if !path.is_dir() {
-                skip("it is not a regular file");
+                self.skip(&path, key, "it is not a regular file", skipped);
             } else if self.flatten.is_none() {
-                skip("it is a directory; --flatten SEPARATOR imports its files");
+                self.skip(
+                    &path,
+                    key,
+                    "it is a directory; --flatten SEPARATOR imports its files",
+                    skipped,
+                );
             } else if names.len() < MAX_DIRECTORY_DEPTH {
-                self.add_directory(&path, &names, files)?;
+                self.add_directory(&path, &names, files, skipped)?;
             } else {
                 let why = format!("it is {MAX_DIRECTORY_DEPTH} directories deep");
                 return Err(read_error(&path, &why));
@@ -223,6 +245,21 @@ impl Files {
             }
         }
         Ok(())
+    }
+
+    /// Reports and records an entry of a directory that is not read, unless another `--from-file` names it.
+    fn skip(&self, path: &Path, key: String, why: &str, skipped: &mut SkippedFiles) {
+        if self.from_file.iter().any(|named| named == path) {
+            return;
+        }
+        print_notice(&sanitize(&format!("warning: {}: skipped: {why}", path.display())));
+
+        let is_parsed = self.format.is_some_and(|format| format != Format::Raw);
+        if is_parsed && self.as_key.is_none() {
+            skipped.add_unparsed(path);
+        } else {
+            skipped.add_named(path, key);
+        }
     }
 }
 

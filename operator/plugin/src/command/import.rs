@@ -26,11 +26,13 @@ use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
+use crate::files::skipped::SkippedFiles;
 use crate::files::{Files, print_messages};
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments, shell_quote};
 use crate::output::{print_notice, warnings, write};
 use crate::projection::plan::Changes;
 use crate::request::{colorize_diff, format_effective_changes};
+use crate::text::{sanitize, shown_keys};
 
 /// A rollout lists at most this many keys of a change. If the list is full, the change may include any other key too.
 const MAX_ROLLOUT_KEYS: usize = 10;
@@ -47,7 +49,8 @@ pub(crate) struct Import {
     /// Submit what deploying these manifests would change in the adopted `ConfigMap`; - for standard input.
     #[arg(long, value_name = "FILE", requires = "from_configmap", conflicts_with = "prune")]
     rendered: Option<PathBuf>,
-    /// Also delete the namespace's own keys that are not imported; for a projected `ConfigMap`, only in its folder.
+    /// Also delete the namespace's own keys that are neither imported nor skipped; for a projected `ConfigMap`,
+    /// only in its folder.
     #[arg(long)]
     prune: bool,
     /// Show the diff, and submit nothing. Exits as the import would.
@@ -72,8 +75,8 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         edit.read_rendered(path)?;
     }
     let adopted = adopted.as_ref();
-    let mut imported = match adopted {
-        Some(edit) => edit.import(&args.files, &args.name)?,
+    let (mut imported, skipped) = match adopted {
+        Some(edit) => (edit.import(&args.files, &args.name)?, SkippedFiles::default()),
         None => args.files.import(options).await?,
     };
     if args.prune && adopted.is_none_or(AdoptedEdit::is_complete) && imported.entries.is_empty() {
@@ -95,6 +98,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     if let Some(edit) = adopted {
         Box::pin(edit.rebase(&view, &mut imported)).await?;
     }
+    keep_skipped_keys(&view, &skipped, args.prune, &mut imported)?;
     let Some(changes) = Box::pin(plan_changes(options, &backend, args, &view, &mut imported, adopted)).await? else {
         return Ok(());
     };
@@ -108,6 +112,43 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
             args.change_set.wait,
         )
         .await
+}
+
+/// Keeps the keys of skipped files from being deleted. Fails if `--prune` cannot tell which keys those are.
+fn keep_skipped_keys(
+    view: &EffectiveView,
+    skipped: &SkippedFiles,
+    prune: bool,
+    imported: &mut ImportResult,
+) -> Result<(), Failure> {
+    let own = view.own_values().map(|live| &live.key);
+    let absent = own.filter(|key| is_absent(imported, key));
+    let (kept, others): (Vec<&ConfigKey>, Vec<&ConfigKey>) = absent.partition(|key| skipped.covers(key));
+
+    if prune
+        && !others.is_empty()
+        && let Some(path) = skipped.unparsed()
+    {
+        return Err(FailureKind::Usage.with_message(format!(
+            "--prune cannot tell which keys are in {}, which was skipped; nothing was submitted.\nName each file with \
+             --from-file, or leave out --prune",
+            path.display()
+        )));
+    }
+    if prune && !kept.is_empty() {
+        let keys = shown_keys(kept.iter().copied());
+        print_notice(&sanitize(&format!(
+            "note: --prune keeps the keys of what was skipped: {keys}"
+        )));
+    }
+
+    imported.skipped.extend(kept.into_iter().cloned());
+    Ok(())
+}
+
+/// Returns whether the sources lack `key`, which is not so if it was only skipped.
+fn is_absent(imported: &ImportResult, key: &ConfigKey) -> bool {
+    !imported.entries.contains_key(key) && !imported.skipped.contains(key)
 }
 
 /// With Kubernetes, rejects values that are too large for an object.
@@ -260,7 +301,6 @@ fn keys_to_delete<'v>(
     prune: bool,
 ) -> Vec<&'v ConfigKey> {
     let own = view.own_values().map(|live| &live.key);
-    let is_absent = |key: &&ConfigKey| !imported.entries.contains_key(*key) && !imported.skipped.contains(*key);
     let is_secret = |key: &ConfigKey| {
         view.own_value(key)
             .is_some_and(|live| live.sensitive || live.value_type == ValueType::SecretRef)
@@ -268,12 +308,12 @@ fn keys_to_delete<'v>(
     if let Some(edit) = adopted {
         // A projection leaves secrets out, so their absence is no deletion.
         return own
-            .filter(is_absent)
+            .filter(|key| is_absent(imported, key))
             .filter(|key| edit.deletes(key, prune && !is_secret(key)))
             .collect();
     }
     if prune {
-        return own.filter(is_absent).collect();
+        return own.filter(|key| is_absent(imported, key)).collect();
     }
     let (deleted, messages) = imported.replace_lists(own, is_secret);
     print_messages(&messages);

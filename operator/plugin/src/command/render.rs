@@ -82,7 +82,8 @@ async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet,
     let invalid =
         |error: &dyn std::fmt::Display| FailureKind::Usage.with_message(format!("the ConfigSet is not valid: {error}"));
     let mut spec: ConfigSetSpec = serde_json::from_value(spec).map_err(|error| invalid(&error))?;
-    for (key, entry) in args.files.import(options).await?.entries {
+    let (imported, _) = args.files.import(options).await?;
+    for (key, entry) in imported.entries {
         let (key, json) = (key.shown().into_owned(), to_json(&entry.value));
         if entry.value.value_type() == ValueType::Binary {
             spec.binary_values

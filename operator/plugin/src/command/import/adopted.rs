@@ -237,6 +237,7 @@ impl AdoptedEdit {
             };
             imported.entries.insert(key.clone(), entry);
         }
+        imported.skipped.extend(checked.skipped);
         Ok(imported)
     }
 
