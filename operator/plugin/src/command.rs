@@ -50,7 +50,7 @@ use clap::Subcommand;
 use self::decide::{DecisionArgs, undo, withdraw};
 use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
-use crate::output::Format;
+use crate::output::{Format, closed_pipe};
 use crate::request::outcome::Decision;
 
 /// The subcommands of `kubectl confman`.
@@ -156,7 +156,18 @@ pub(crate) enum Command {
     ResetTime,
 }
 
+impl Command {
+    /// Returns whether the command runs until it is stopped. It has no change to finish, and no result to report.
+    fn is_endless(&self) -> bool {
+        matches!(self, Self::Watch(_) | Self::Ui(_)) || matches!(self, Self::Audit(args) if args.is_following())
+    }
+}
+
 pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
+    if command.is_endless() {
+        closed_pipe::let_end_command();
+    }
+
     let connection = |instead: &str| open_or_suggest(&options, instead);
     let is_validate = matches!(&command, Command::Validate(_));
     let reads_manifests = is_validate || matches!(&command, Command::Diff(args) if args.has_files());
@@ -238,7 +249,24 @@ fn open_or_suggest(options: &Options, instead: &str) -> Result<Connection, Failu
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser as _;
+
     use super::*;
+    use crate::cli::args::Args;
+
+    #[test]
+    fn closed_pipe_ends_only_endless_commands() {
+        let is_endless = |line: &str| {
+            let args = Args::try_parse_from(format!("kubectl-confman {line}").split(' '));
+            args.expect("valid arguments").command.is_endless()
+        };
+        for line in ["watch /shop", "audit --follow"] {
+            assert!(is_endless(line), "{line}");
+        }
+        for line in ["import /shop --from-file a.env", "audit --verify", "doctor"] {
+            assert!(!is_endless(line), "{line}");
+        }
+    }
 
     #[test]
     fn command_that_needs_kubernetes_names_an_alternative() {

@@ -11,7 +11,8 @@ use crate::text::sanitize;
 /// The category of a failure. Each has its own exit code, so that scripts can distinguish them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FailureKind {
-    /// Standard output was closed by its reader, such as `head`. The plugin exits silently with success.
+    /// The reader of an endless command, such as `head`, has closed standard output. The plugin exits silently with
+    /// success.
     BrokenPipe,
     /// An operational error; the same command may succeed later.
     Runtime,

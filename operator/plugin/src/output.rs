@@ -2,6 +2,7 @@
 //! The submodules format tables, warnings and suggested commands.
 
 pub(crate) mod actions;
+pub(crate) mod closed_pipe;
 pub(crate) mod log_time;
 pub(crate) mod suggestion;
 pub(crate) mod table;
@@ -104,12 +105,11 @@ pub(crate) fn write_raw(bytes: &[u8]) -> Result<(), Failure> {
 }
 
 fn map_write_error(result: io::Result<()>) -> Result<(), Failure> {
-    result.map_err(|error| {
-        if error.kind() == io::ErrorKind::BrokenPipe {
-            return FailureKind::BrokenPipe.with_message("");
-        }
-        FailureKind::Runtime.with_message(format!("cannot write to standard output: {error}"))
-    })
+    match result {
+        Ok(()) => Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => closed_pipe::handle(),
+        Err(error) => Err(FailureKind::Runtime.with_message(format!("cannot write to standard output: {error}"))),
+    }
 }
 
 /// Prints a notice or warning to standard error, keeping standard output for the result.
@@ -117,11 +117,24 @@ pub(crate) fn print_notice(text: &str) {
     anstream::eprintln!("{text}");
 }
 
-/// Asks a yes-or-no `question`. If standard input is not a terminal, fails with `advice` on how to confirm instead.
+/// Returns whether a person can see a prompt and answer it.
+pub(crate) fn can_prompt() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks a yes-or-no `question`. If nobody could see it, or the output that it is about, fails with `advice` on how to
+/// confirm instead.
 pub(crate) fn confirm(question: &str, advice: &str) -> Result<bool, Failure> {
-    if !io::stdin().is_terminal() {
+    if !can_prompt() {
         return Err(FailureKind::Usage.with_message(format!("cannot prompt without a terminal. {advice}")));
     }
+    if closed_pipe::has_lost_output() {
+        return Err(FailureKind::Usage.with_message(
+            "cannot prompt, because standard output was closed before everything was shown.\nRun the command without \
+             the pipe",
+        ));
+    }
+
     let mut reply = String::new();
     let mut out = anstream::stderr().lock();
     let prompted = write!(out, "{BOLD}{question}{BOLD:#} [y/N] ").and_then(|()| out.flush());

@@ -32,16 +32,22 @@ fn check_request(terminal: &Terminal, arguments: &str, diff: &[&str]) -> String 
     id.to_owned()
 }
 
-/// Publishes a value through Kubernetes, and returns the request's ID.
-fn publish(terminal: &Terminal, value: &str) -> String {
+/// Submits a value through Kubernetes, and returns the request's name and ID.
+fn submit(terminal: &Terminal, value: &str) -> (String, String) {
     let (screen, _) = terminal.capture(&format!(
         "kubectl confman submit payments/rate-limit {value} -o json 2>/dev/null"
     ));
     let object: serde_json::Value = serde_json::from_str(&screen).expect("JSON");
-    let name = object["metadata"]["name"].as_str().expect("a name");
+    let field = |name: &str| object["metadata"][name].as_str().expect("a text").to_owned();
+    (field("name"), field("uid"))
+}
+
+/// Publishes a value through Kubernetes, and returns the request's ID.
+fn publish(terminal: &Terminal, value: &str) -> String {
+    let (name, id) = submit(terminal, value);
     let approved = terminal.capture_confirmed(&format!("kubectl confman approve {name} --context bob"));
     assert_shows(&approved, 0, &["published"]);
-    object["metadata"]["uid"].as_str().expect("a UID").to_owned()
+    id
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,6 +98,37 @@ async fn commands_work_with_the_nodes_alone() {
         &["+30", "without the temporary changes of rate-limit"],
     );
     check_request(terminal, "promote /teams/payments /", &["+30"]);
+}
+
+/// Returns a command line that runs `command` with its output on a pipe whose reader has already gone.
+fn into_closed_pipe(command: &str) -> String {
+    format!(r#"bash -c 'exec 3> >(:); wait $!; exec "$@" >&3' - {command}"#)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn closed_pipe_neither_drops_nor_confirms_a_change() {
+    let workflow = json!({"requireApproval": true, "minApprovers": 1, "channels": ["kubernetes", "http"]});
+    let cluster = Cluster::with_defaults(json!({"workflow": workflow})).await;
+    let terminal = &cluster.terminal();
+    publish(terminal, "10");
+
+    let import = into_closed_pipe(&command_line("import /teams/payments --from-file a.env"));
+    assert_shows(
+        &terminal.capture(&format!("echo piped=1 >a.env; {import}")),
+        0,
+        &["1 added"],
+    );
+    check(terminal, "review --all", 0, &["pr-"]);
+
+    let compare = into_closed_pipe(&command_line("compare / /teams/payments --exit-code"));
+    assert_shows(&terminal.capture(&compare), 7, &[]);
+
+    let approve = format!("kubectl-confman approve {} --context bob", submit(terminal, "20").0);
+    let unseen_change = terminal.capture_confirmed(&into_closed_pipe(&approve));
+    assert_shows(&unseen_change, 2, &["standard output was closed"]);
+    let unseen_prompt = terminal.capture_confirmed(&format!("{approve} 2>/dev/null"));
+    assert_shows(&unseen_prompt, 2, &[]);
+    assert_shows(&terminal.capture_confirmed(&approve), 0, &["published"]);
 }
 
 async fn wait_until_watched(terminal: &Terminal, text: &str) {

@@ -1,8 +1,6 @@
 //! `activate`: lists the standby changes, activates one, or ends its activation. It writes only to the nodes, so it
 //! works while the operator is down.
 
-use std::io::{self, IsTerminal as _};
-
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::internal::Rejection;
@@ -19,7 +17,7 @@ use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::delegation::is_within;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
-use crate::output::{confirm, print_notice, warnings};
+use crate::output::{can_prompt, confirm, print_notice, warnings};
 use crate::request::difference::RequestDiff;
 use crate::request::named;
 use crate::standby::{self, Standby};
@@ -181,8 +179,7 @@ fn confirm_elsewhere(options: &Options, name: &str, path: &NamespacePath) -> Res
         "warning: {name} belongs to {path}, which is outside Kubernetes namespace {namespace}"
     )));
     let advice = format!("If you mean that one, add --in {path}");
-    let is_interactive = io::stdin().is_terminal() && io::stderr().is_terminal();
-    if is_interactive && !confirm(&format!("Continue in {path}?"), &advice)? {
+    if can_prompt() && !confirm(&format!("Continue in {path}?"), &advice)? {
         return Err(FailureKind::Runtime.with_message(format!("nothing was changed.\n{advice}")));
     }
     Ok(())

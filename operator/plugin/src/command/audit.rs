@@ -62,6 +62,12 @@ pub(crate) struct Audit {
     state_file: Option<PathBuf>,
 }
 
+impl Audit {
+    pub(super) fn is_following(&self) -> bool {
+        self.follow
+    }
+}
+
 pub(crate) async fn run(options: &Options, args: &Audit) -> Result<(), Failure> {
     let path = args.location.as_deref();
     if args.follow {

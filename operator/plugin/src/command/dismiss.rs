@@ -1,7 +1,5 @@
 //! `dismiss`: stops one person's approval of a request from counting, or returns their unreviewed request to review.
 
-use std::io::{self, IsTerminal as _};
-
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::internal::RequestState;
 use confman_api::principal::Principal;
@@ -12,7 +10,7 @@ use crate::backend::lookup::connect_to_request;
 use crate::candidates;
 use crate::client::connection::Options;
 use crate::failure::{Failure, FailureKind};
-use crate::output::{confirm, warnings};
+use crate::output::{can_prompt, confirm, warnings};
 use crate::text::sanitize;
 
 /// Arguments of `dismiss`.
@@ -40,8 +38,7 @@ pub(crate) async fn run(options: &Options, args: &Dismiss) -> Result<(), Failure
     if let Some(warning) = current.and_then(|request| standby_warning(&request, approver)) {
         warnings::print_all(&[warning]);
         // A script is only warned, so that offboarding keeps working.
-        let is_interactive = io::stdin().is_terminal() && io::stderr().is_terminal();
-        if is_interactive && !confirm(&format!("Dismiss the {what}?"), "")? {
+        if can_prompt() && !confirm(&format!("Dismiss the {what}?"), "")? {
             return Err(FailureKind::Runtime.with_message("nothing was dismissed"));
         }
     }

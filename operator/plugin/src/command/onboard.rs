@@ -60,8 +60,6 @@ mod workload_patch;
 mod write;
 mod writers;
 
-use std::io::{self, IsTerminal as _};
-
 pub(super) use self::admin_bindings::{
     AdminBinding, admin_bindings_in, approver_role_name, root_admin_binding_name, root_admin_bindings,
 };
@@ -74,7 +72,7 @@ pub(super) use self::write::{Write, is_applied_by_argo_cd, is_applied_by_gitops,
 pub(super) use self::writers::deployer_obstacle;
 use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
-use crate::output::{confirm, print_notice};
+use crate::output::{can_prompt, confirm, print_notice};
 use crate::text::{comma_separated, sanitize};
 
 pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), Failure> {
@@ -128,7 +126,7 @@ async fn read(connection: &Connection, args: &Onboard) -> Result<(input::Input, 
 }
 
 fn is_interactive(connection: &Connection) -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal() && !connection.options.output.is_machine_readable()
+    can_prompt() && !connection.options.output.is_machine_readable()
 }
 
 /// Asks at a terminal whether deploys may change `config_maps`. Elsewhere it only warns that they cannot.

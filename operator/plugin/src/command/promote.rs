@@ -4,8 +4,6 @@ mod request;
 mod selection;
 mod values;
 
-use std::io::{self, IsTerminal as _};
-
 use confman_api::ids::ConfigKey;
 use confman_translate::changes::render_between;
 use serde_json::Value;
@@ -21,7 +19,7 @@ use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::contexts::{Context, ContextPair};
 use crate::failure::{Failure, FailureKind};
-use crate::output::{confirm, print_notice, warnings};
+use crate::output::{can_prompt, confirm, print_notice, warnings};
 use crate::request::colorize_diff;
 use crate::text::{excerpt, sanitize};
 
@@ -105,8 +103,7 @@ async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Resu
     }
     // Scripts read the new request from standard output.
     print_notice(preview.trim_end());
-    let is_interactive =
-        io::stdin().is_terminal() && io::stderr().is_terminal() && !options.output.is_machine_readable();
+    let is_interactive = can_prompt() && !options.output.is_machine_readable();
     if is_interactive && !args.yes && !confirm(&format!("Submit this change to {target}?"), "Add --yes")? {
         return Err(FailureKind::Rejected.with_message("nothing was submitted"));
     }

@@ -95,13 +95,12 @@ pub(crate) fn run(options: &Options, args: &Validate) -> Result<(), Failure> {
     };
     let mut results = simulate::run(&input)?;
     results.finish(args.strict);
-    let printed = report::print(options.output, &results);
-    // A closed pipe counts as success, and must not hide the verdict.
+    report::print(options.output, &results)?;
     if results.count(Severity::Error) > 0 {
         return Err(FailureKind::Rejected.with_message("the manifests are not valid"));
     }
     if args.exit_code && !results.plans.is_empty() {
         return Err(FailureKind::DiffFound.with_message(""));
     }
-    printed
+    Ok(())
 }

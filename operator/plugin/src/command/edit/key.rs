@@ -1,7 +1,6 @@
 //! `edit KEY`: opens one value as a file, and merges the edit with what was published meanwhile.
 
 use std::collections::BTreeMap;
-use std::io::{self, IsTerminal as _};
 
 use confman_api::client::ClientError;
 use confman_api::ids::ConfigKey;
@@ -20,7 +19,7 @@ use crate::client::nodes::parse_value;
 use crate::command::key_path::{self, Purpose};
 use crate::command::submit::ChangeSetArgs;
 use crate::failure::{Failure, FailureKind};
-use crate::output::{confirm, print_notice, warnings};
+use crate::output::{can_prompt, confirm, print_notice, warnings};
 use crate::request::named;
 use crate::text::sanitize;
 
@@ -169,7 +168,7 @@ fn resolve(editor: &mut Editor, key: &ConfigKey, conflict: &Conflict) -> Result<
     let Some(marked) = conflict.partial.as_ref().filter(|value| is_marked(value)) else {
         return Err(refuse("edit again"));
     };
-    if !(io::stdin().is_terminal() && confirm("This conflicts with your edit. Resolve it in the editor?", "")?) {
+    if !(can_prompt() && confirm("This conflicts with your edit. Resolve it in the editor?", "")?) {
         let file = editor.save(key.as_str(), marked.json_string().unwrap_or_default().as_bytes())?;
         return Err(refuse(&format!(
             "resolve the conflict markers in {}, and pass it to `submit --file`",
