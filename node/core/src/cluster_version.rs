@@ -140,6 +140,8 @@ pub enum Feature {
     InheritedRuns,
     /// Paths can be delegated to more than 256 Kubernetes namespaces.
     ManyDelegations,
+    /// In a schema's regular expressions, what JavaScript reads as a plain character is one, such as `\<`.
+    JavaScriptPatterns,
 }
 
 impl Feature {
@@ -196,7 +198,8 @@ impl Feature {
             | Self::ManagedKeys
             | Self::CoAuthorSubjects
             | Self::InheritedRuns
-            | Self::ManyDelegations => 9,
+            | Self::ManyDelegations
+            | Self::JavaScriptPatterns => 9,
         }
     }
 

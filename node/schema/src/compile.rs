@@ -25,9 +25,9 @@ use super::metered::{MeteredJson, MeteredNode};
 use super::outline::Outline;
 use super::setting_scope::SettingScope;
 use super::source::SchemaSource;
-use super::subschemas::{SchemaGraph, keyword_type_error};
+use super::subschemas::{SchemaGraph, Subschema, keyword_type_error};
 use super::vocabulary::{self, AppliesTo, CONTENT_KEYWORD};
-use super::{analysis, confman, version_one};
+use super::{analysis, confman, host_names, patterns, version_one};
 
 const MAX_DISTINCT_PATTERNS: usize = 500;
 
@@ -78,6 +78,8 @@ pub(super) struct SchemaSummary {
     /// Whether the schema has a content keyword that can be enforced.
     pub(super) has_content: bool,
     pub(super) content_error: Option<SchemaError>,
+    /// Whether translating the regular expressions would change one that is in use.
+    pub(super) has_untranslated_pattern: bool,
     pub(super) ineffective: IneffectiveKeywords,
 }
 
@@ -185,11 +187,15 @@ pub(super) fn parse_root(source: &SchemaSource) -> Result<Value, SchemaError> {
 fn parse_documents(
     texts: &[(&str, Cow<'_, str>)],
     keeps_ids: bool,
+    translates_patterns: bool,
 ) -> Result<(Vec<SchemaDocument>, Vec<Digest>), SchemaError> {
     let parsed = texts.iter().map(|(uri, text)| {
         let (mut document, canonical) = SchemaDocument::parse((*uri).to_owned(), text)?;
         if !keeps_ids {
             document.remove_id();
+        }
+        if translates_patterns {
+            patterns::translate_all(&mut document.json);
         }
         Ok((document, Digest::of(canonical.as_bytes())))
     });
@@ -201,7 +207,7 @@ fn parse_documents(
 pub(super) fn estimate_validator_bytes(source: &SchemaSource) -> u64 {
     let estimate = |keeps_ids: bool| -> Result<u64, SchemaError> {
         let texts = source.texts()?;
-        let (documents, _) = parse_documents(&texts, keeps_ids)?;
+        let (documents, _) = parse_documents(&texts, keeps_ids, source.translates_patterns)?;
         let registry = documents::build_registry(&documents)?;
         let graph = SchemaGraph::build(&documents, &registry, texts[0].1.len())?;
         let costs = SubschemaCosts::new(&graph, &analysis::topological_order(&graph)?.leaves_first);
@@ -217,7 +223,7 @@ pub(super) fn estimate_validator_bytes(source: &SchemaSource) -> u64 {
 /// parses its own and rewrites them in place.
 fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) -> Compilation {
     let texts = source.texts()?;
-    let (mut documents, digests) = parse_documents(&texts, keeps_ids)?;
+    let (mut documents, digests) = parse_documents(&texts, keeps_ids, source.translates_patterns)?;
     let Analysis {
         summary,
         costs,
@@ -340,6 +346,9 @@ impl Analysis {
                 .iter()
                 .any(|index| content_id(&graph.subschemas[*index]).is_some()),
             content_error: None,
+            has_untranslated_pattern: reachable
+                .iter()
+                .any(|index| has_untranslated_pattern(&graph.subschemas[*index])),
             ineffective: IneffectiveKeywords::find(&graph, &order.leaves_first, &reachable, &compile_name_pattern),
         });
         if let Ok(summary) = &mut summary {
@@ -382,7 +391,11 @@ impl ValidatorBuilder {
         let options = options.with_keyword(CONTENT_KEYWORD, move |subschema, id, _| {
             Ok(Box::new(ContentKeyword::new(subschema, id, index.clone())))
         });
+        // One check serves all documents, so it must not be stricter than any of their drafts.
+        let oldest_draft = others.iter().map(SchemaDocument::draft).fold(root.draft(), Ord::min);
         let options = options
+            .with_format("hostname", host_names::hostname_check(oldest_draft))
+            .with_format("email", host_names::email_check())
             .with_draft(root.draft())
             .with_base_uri(root.uri.clone())
             .with_registry(&registry);
@@ -469,6 +482,13 @@ fn collect_patterns(graph: &SchemaGraph<'_>) -> Patterns {
     found
 }
 
+fn has_untranslated_pattern(subschema: &Subschema<'_>) -> bool {
+    let name_patterns = subschema.property_name_patterns().map(|(pattern, _)| pattern);
+    name_patterns
+        .chain(subschema.pattern())
+        .any(patterns::needs_translation)
+}
+
 fn check_pattern_size(pattern: &str, pointer: &str) -> Result<(), SchemaError> {
     if pattern.len() > MAX_PATTERN_BYTES_V2 {
         let what = "bytes in one regular expression";
@@ -485,8 +505,8 @@ fn compile_pattern(pattern: &str, pointer: &str, mode: CompileMode) -> Result<Va
     validator_options(mode)
         .build(&json!({ "pattern": pattern }))
         .map_err(|_| {
+            let why = patterns::describe_refusal(pattern).to_owned();
             let pattern = truncate_for_error(pattern);
-            let why = "it is invalid, or too large when compiled".to_owned();
             SchemaError::new(pointer, SchemaErrorKind::Pattern { pattern, why })
         })
 }

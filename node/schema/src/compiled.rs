@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use super::budget::charge;
 use super::compile::{self, KeyRuleTable, SchemaSummary, SizedValidator};
-use super::error::SchemaError;
+use super::error::{SchemaError, SchemaErrorKind};
 use super::key_names::KeyNames;
 use super::key_reach::KeyReach;
 use super::secret_marks::SecretMarks;
@@ -33,6 +33,8 @@ pub struct CompiledSchema {
     /// For a binding that takes names literally, and for one that knows their spellings.
     secret_marks: [OnceLock<Option<Arc<SecretMarks>>>; 2],
     key_reach: OnceLock<Option<Arc<KeyReach>>>,
+    /// What the schema means to a binding without [`Feature::JavaScriptPatterns`], if that differs.
+    untranslated: Option<Arc<Self>>,
 }
 
 enum ValidatorHandle {
@@ -53,23 +55,61 @@ impl CompiledSchema {
 
     /// Like [`Self::compile`], with the `stored` schemas that `text` references.
     pub fn compile_with_stored(text: &str, stored: &StoredSchemaTexts) -> Result<Self, SchemaError> {
-        let source = SchemaSource::new(text, stored);
-        let (summary, validator) = compile::compile(&source)?;
-        Ok(Self::new(source, summary, ValidatorHandle::Owned(validator)))
+        Self::compile_both_meanings(SchemaSource::new(text, stored), |source| {
+            let (summary, validator) = compile::compile(&source)?;
+            Ok(Self::new(source, summary, ValidatorHandle::Owned(validator)))
+        })
     }
 
-    /// Compiles `source`, and leaves its validator in `cache` under `key`.
+    /// Compiles `source`, and leaves its validator in `cache`. `digest` identifies the source.
     pub(super) fn compile_into(
         cache: &Arc<ValidatorCache>,
-        key: Digest,
+        digest: Digest,
         source: SchemaSource,
     ) -> Result<Self, SchemaError> {
-        let summary = cache.compile_and_insert(key, &source)?;
-        Ok(Self::new(
-            source,
-            summary,
-            ValidatorHandle::Cached(Arc::clone(cache), key),
-        ))
+        Self::compile_both_meanings(source, |source| {
+            // No schema's text is a JSON array, so the second key cannot be that of another schema.
+            let key = if source.translates_patterns {
+                Digest::of_canonical(&("translated", digest))
+            } else {
+                digest
+            };
+            let summary = cache.compile_and_insert(key, &source)?;
+            Ok(Self::new(
+                source,
+                summary,
+                ValidatorHandle::Cached(Arc::clone(cache), key),
+            ))
+        })
+    }
+
+    /// Compiles `source` as it is written, and again with translated patterns if that can make a difference.
+    fn compile_both_meanings(
+        mut source: SchemaSource,
+        compile_one: impl Fn(SchemaSource) -> Result<Self, SchemaError>,
+    ) -> Result<Self, SchemaError> {
+        let untranslated = compile_one(source.clone());
+        let may_differ = match &untranslated {
+            Ok(schema) => schema.summary.has_untranslated_pattern,
+            Err(error) => matches!(error.defect, SchemaErrorKind::Pattern { .. }),
+        };
+        if !may_differ {
+            return untranslated;
+        }
+
+        // A schema that compiles as it is written may be bound already, so it must keep compiling.
+        source.translates_patterns = true;
+        let mut schema = match compile_one(source) {
+            Ok(schema) => schema,
+            Err(error) => return untranslated.or(Err(error)),
+        };
+
+        schema.untranslated = untranslated.ok().map(Arc::new);
+        schema.summary.cluster_version = match &schema.untranslated {
+            Some(earlier) => earlier.cluster_version(),
+            None => Feature::JavaScriptPatterns.version(),
+        };
+        Ok(schema)
     }
 
     fn new(source: SchemaSource, summary: SchemaSummary, validator: ValidatorHandle) -> Self {
@@ -81,7 +121,19 @@ impl CompiledSchema {
             document: OnceLock::new(),
             secret_marks: Default::default(),
             key_reach: OnceLock::new(),
+            untranslated: None,
         }
+    }
+
+    /// Returns the schema with the meaning that its patterns have in a binding of that version.
+    pub fn meaning_at(self: &Arc<Self>, bound_at: BindingVersion) -> Arc<Self> {
+        Arc::clone(self.earlier_meaning(bound_at).unwrap_or(self))
+    }
+
+    fn earlier_meaning(&self, bound_at: BindingVersion) -> Option<&Arc<Self>> {
+        self.untranslated
+            .as_ref()
+            .filter(|_| !bound_at.has(Feature::JavaScriptPatterns))
     }
 
     /// The lowest cluster version at which every member can compile this schema.
@@ -215,6 +267,13 @@ impl CompiledSchema {
 
     /// Warns about the keywords that cannot apply to any value, if this schema is bound at `bound_at`.
     pub fn warnings(&self, bound_at: BindingVersion) -> Vec<Warning> {
+        if let Some(earlier) = self.earlier_meaning(bound_at) {
+            let problem = r"a pattern is not read as in JavaScript, where \< and \> are angle brackets";
+            let mut warnings = earlier.warnings(bound_at);
+            warnings.extend(Self::missing_feature_warning(problem, Feature::JavaScriptPatterns));
+            return warnings;
+        }
+
         let mut warnings = Vec::new();
         if self.summary.has_content && !bound_at.has(Feature::SchemaContent) {
             let problem = "contentMediaType, contentEncoding and contentSchema are not enforced";
@@ -287,6 +346,7 @@ impl CompiledSchema {
             + names
             + self.summary.setting_scope.memory_bytes
             + tables.sum::<usize>()
+            + self.untranslated.as_deref().map_or(0, Self::memory_bytes)
     }
 
     pub(super) fn any_rule_matches(&self, predicate: fn(&KeyRules) -> bool) -> bool {

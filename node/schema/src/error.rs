@@ -61,7 +61,7 @@ pub enum SchemaErrorKind {
     #[error("recurses infinitely on the same value: a recursive schema must go through properties or items")]
     Endless,
     /// A regular expression is invalid, too large, or unsupported by the linear-time engine.
-    #[error("the regular expression {pattern:?} is refused (no look-around, no back-references): {why}")]
+    #[error("the regular expression {pattern:?} is refused: {why}")]
     Pattern {
         /// The expression, truncated to 128 characters.
         pattern: String,

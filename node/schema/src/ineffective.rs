@@ -1,5 +1,10 @@
 //! Finds keywords that look like a check, but check nothing. JSON Schema skips a keyword that is for another type than
-//! the value's, so the text `"100000"` satisfies `maximum: 100`.
+//! the value's, so the text `"100000"` satisfies `maximum: 100`. It also skips keywords that it does not know.
+
+mod checks;
+mod ignored;
+mod problems;
+mod unknown;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,11 +17,13 @@ use confman_formats::content::ContentType;
 use jsonschema::Validator;
 use serde_json::Value;
 
+use self::checks::Argument;
+use self::problems::Problems;
+use self::unknown::UnknownKeywords;
 use super::analysis::{root_subschemas, unconditional_targets};
 use super::budget::{Budget, charge};
 use super::compact::CompactJson;
 use super::content_schemas::{ContentFormat, content_schema};
-use super::error::truncate_for_error;
 use super::measure::{regex_bytes, regex_steps_per_char};
 use super::metered::{MeteredJson, MeteredNode, PatternCompiler};
 use super::object::{NamespaceDocument, ValueForm};
@@ -169,16 +176,14 @@ impl IneffectiveKeywords {
             let applied = unconditional_targets(graph, index).map(|target| expected[target]);
             expected[index] = applied.fold(Expectation::of(&graph.subschemas[index]), Expectation::merge);
         }
-        let mut found = Self::default();
-        let flat_members = flat_file_members(graph, reachable);
-        for &index in reachable {
-            let subschema = &graph.subschemas[index];
-            found.add_message(subschema, describe_content_keywords(graph, subschema));
-            found.add_message(
-                subschema,
-                describe_typed_keyword(expected[index], flat_members.contains(&index)),
-            );
-        }
+
+        let messages = describe_problems(graph, reachable, &expected);
+        let mut found = Self {
+            memory_bytes: messages.iter().map(String::len).sum(),
+            messages,
+            ..Self::default()
+        };
+
         let roots = root_subschemas(graph);
         let mut keys = roots.iter().flat_map(|index| member_targets(&graph.subschemas[*index]));
         if keys.any(|target| expected[target].has_gap()) {
@@ -187,19 +192,6 @@ impl IneffectiveKeywords {
             }
         }
         found
-    }
-
-    fn add_message(&mut self, subschema: &Subschema<'_>, problem: Option<String>) {
-        if let Some(problem) = problem.filter(|_| self.messages.len() < MAX_WARNINGS) {
-            let place = if subschema.pointer.is_empty() {
-                "the root"
-            } else {
-                &subschema.pointer
-            };
-            let message = format!("at {}: {problem}", truncate_for_error(place));
-            self.memory_bytes += message.len();
-            self.messages.push(message);
-        }
     }
 
     fn add_table(&mut self, subschema: &Subschema<'_>, expected: &[Expectation], compile_pattern: PatternCompiler<'_>) {
@@ -264,6 +256,31 @@ impl IneffectiveKeywords {
             message,
         ))
     }
+}
+
+/// Returns the warnings that hold whatever the values are. `expected` has an item for each subschema.
+fn describe_problems(graph: &SchemaGraph<'_>, reachable: &BTreeSet<usize>, expected: &[Expectation]) -> Vec<String> {
+    let mut problems = Problems::default();
+    let flat_members = flat_file_members(graph, reachable);
+    let unknown_keywords = UnknownKeywords::new(graph);
+    for &index in reachable {
+        let subschema = &graph.subschemas[index];
+        problems.add(subschema, describe_content_keywords(graph, subschema));
+        problems.add(
+            subschema,
+            describe_typed_keyword(expected[index], flat_members.contains(&index)),
+        );
+
+        for (keyword, value) in subschema.keywords() {
+            let description = if Argument::of(keyword).is_some() {
+                ignored::describe(graph, index, keyword, value)
+            } else {
+                unknown_keywords.describe(subschema, keyword, value)
+            };
+            problems.add(subschema, description);
+        }
+    }
+    problems.messages()
 }
 
 /// Returns the subschemas that `subschema` applies to the members of an object.

@@ -56,17 +56,13 @@ pub struct RequestBreakage {
 impl SchemaSet {
     /// Creates a set in which each schema means what it did before cluster version 5.
     pub fn new(schemas: Vec<Arc<CompiledSchema>>) -> Self {
-        let bound_at = vec![BindingVersion::default(); schemas.len()];
-        Self {
-            schemas,
-            bound_at,
-            applications: Vec::new(),
-        }
+        Self::from_bindings(schemas.into_iter().map(|schema| (schema, BindingVersion::default())))
     }
 
     /// Creates a set in which each schema means what it did when it was bound.
     pub fn from_bindings(bindings: impl IntoIterator<Item = (Arc<CompiledSchema>, BindingVersion)>) -> Self {
-        let (schemas, bound_at) = bindings.into_iter().unzip();
+        let meanings = bindings.into_iter().map(|(schema, at)| (schema.meaning_at(at), at));
+        let (schemas, bound_at) = meanings.unzip();
         Self {
             schemas,
             bound_at,

@@ -13,12 +13,16 @@ use super::error::{SchemaError, SchemaErrorKind};
 const MIN_BYTES_TO_COMPRESS: usize = 4 << 10;
 
 /// The URI and text of a schema, followed by those of the stored schemas that it references.
+#[derive(Clone)]
 pub(super) struct SchemaSource {
     documents: Vec<(String, Text)>,
     /// The total size of the texts before compression.
     pub(super) text_bytes: usize,
+    /// Whether the regular expressions go through `patterns` before they are compiled.
+    pub(super) translates_patterns: bool,
 }
 
+#[derive(Clone)]
 enum Text {
     Plain(String),
     Compressed(Box<[u8]>),
@@ -35,6 +39,7 @@ impl SchemaSource {
         Self {
             documents,
             text_bytes: text.len() + stored.values().map(String::len).sum::<usize>(),
+            translates_patterns: false,
         }
     }
 

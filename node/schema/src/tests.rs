@@ -5,6 +5,7 @@ mod changes;
 mod content;
 mod drafts;
 mod hostile;
+mod ineffective;
 mod keywords;
 mod properties;
 mod public;
@@ -13,6 +14,7 @@ mod released;
 mod rules;
 mod settings;
 mod spellings;
+mod verdicts;
 
 use std::sync::Arc;
 

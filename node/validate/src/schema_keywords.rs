@@ -1,6 +1,6 @@
 //! Tells those who bind a schema which of its keywords would not check what they seem to.
 
-use confman_core::cluster_version::Feature;
+use confman_core::cluster_version::{BindingVersion, Feature};
 use confman_core::effect::Edit;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
@@ -139,6 +139,7 @@ impl Validator {
                 None => return Ok(()),
             },
         };
+        let compiled = compiled.meaning_at(BindingVersion(Some(self.host.cluster_version())));
         if let Some(error) = compiled.content_error() {
             // The error quotes the schema, so a caller who may not read that gets the state machine's rejection.
             self.dry_run(view, command.clone())??;

@@ -41,7 +41,7 @@ impl Feature {
             Self::ReviewRules | Self::Collaboration | Self::Sweeps | Self::RecordedReverts | Self::StagedDeploys
             // The leader authenticates and validates, and the proposal has the result.
             | Self::SpiffeMachines | Self::SchemaSpellings | Self::SpringSettings | Self::PortableText
-            | Self::BacklogLimits
+            | Self::BacklogLimits | Self::JavaScriptPatterns
         )
     }
 }

@@ -205,6 +205,20 @@ fn old_binding_is_reported_and_spares_other_spellings_until_bound_again() {
 }
 
 #[test]
+fn misspelt_keyword_is_reported_in_a_namespace_without_values() {
+    let mut cluster = start("ada");
+    declare(
+        &mut cluster,
+        "a",
+        with_schema(r#"{"propertes":{"port":{"maximum":9}}}"#),
+    );
+
+    let warnings = cluster.schema_warnings(&path("/a"));
+    assert_eq!(warnings.len(), 1, "{warnings:?}");
+    assert!(warnings[0].message.ends_with("write properties"), "{warnings:?}");
+}
+
+#[test]
 fn key_named_like_a_member_is_reported_as_unchecked() {
     let nested = with_schema(r#"{"properties":{"db":{"properties":{"port":{"maximum":9}}},"db/user":{}}}"#);
     let unchecked = |warnings: &[Warning]| {
