@@ -1,6 +1,8 @@
 //! Renders the changes in a request as a unified diff, which has line numbers if a value is text of several lines. The
 //! operator writes a truncated form to `status.diff`; the plugin shows the full form.
 
+mod long_lines;
+
 use std::ops::Range;
 
 use confman_api::diff::{BinaryView, DiffEntryView, DiffView};
@@ -45,13 +47,15 @@ pub fn is_truncated(text: &str) -> bool {
         .is_some_and(|line| line.starts_with(TRUNCATION_PREFIX))
 }
 
-/// Returns whether the rendered diff `new` may hide a value that `old` showed. Releases before 0.6 wrote no line numbers,
-/// and gaining them hides nothing.
+/// Returns whether the rendered diff `new` may hide a value that `old` showed. A stored diff may lack line numbers
+/// or the marks in long lines, and gaining them hides no change.
 pub fn may_hide_more(old: &str, new: &str) -> bool {
     let has_numbers = |text: &str| text.lines().any(|line| line.starts_with(HUNK_PREFIX));
     let shows_everything = !new.contains(SECRET_PREFIX) && !is_truncated(new);
-    let has_gained_numbers = shows_everything && has_numbers(new) && !has_numbers(old);
-    old != new && !has_gained_numbers
+    let has_gained_numbers = has_numbers(new) && !has_numbers(old);
+    let has_gained_marks = long_lines::has_marks(new) && !long_lines::has_marks(old);
+    let is_only_reformatted = shows_everything && (has_gained_numbers || has_gained_marks);
+    old != new && !is_only_reformatted
 }
 
 /// Renders the diff between two values, without a size limit. `None` stands for no value.
@@ -223,12 +227,17 @@ fn write_line_diff(before: &[String], after: &[String], has_numbers: bool, write
             writer.push_line(' ', "...");
         }
         for hunk in group {
-            writer.push_content(' ', &before[next..hunk.old.start]);
-            writer.push_content('-', &before[hunk.old.clone()]);
-            writer.push_content('+', &after[hunk.new.clone()]);
+            // Comparing long lines takes time, which is wasted on what will be dropped.
+            if writer.is_full {
+                return;
+            }
+            let [removed, added] = long_lines::show_replaced(&before[hunk.old.clone()], &after[hunk.new.clone()]);
+            writer.push_content(' ', &long_lines::show_unchanged(&before[next..hunk.old.start]));
+            writer.push_content('-', &removed);
+            writer.push_content('+', &added);
             next = hunk.old.end;
         }
-        writer.push_content(' ', &before[next..end]);
+        writer.push_content(' ', &long_lines::show_unchanged(&before[next..end]));
     }
 }
 
@@ -262,8 +271,8 @@ impl DiffWriter {
         self.push_line('@', &format!("@ -{old} +{new} @@"));
     }
 
-    fn push_content(&mut self, sign: char, lines: &[&str]) {
-        for &line in lines {
+    fn push_content(&mut self, sign: char, lines: &[String]) {
+        for line in lines {
             self.push_line(sign, line.strip_suffix('\n').unwrap_or(line));
             if !line.ends_with('\n') {
                 self.push_line('\\', " No newline at end of file");
@@ -358,6 +367,16 @@ mod tests {
         let text = render_replacement(&before.join("\n"), &after.join("\n"));
         assert!(text.contains("-line 1500\n+this too\n"), "{text}");
         assert!(text.contains("\n@@ -2498,7 +2498,7 @@\n"), "{text}");
+    }
+
+    #[test]
+    fn change_at_the_end_of_a_long_line_fits_into_a_status() {
+        let url = |version: u32| format!("https://example.com/?s={}&v={version}", "x".repeat(3_000));
+        let text = render_replacement(&url(41), &url(42));
+        assert!(text.contains("&v=⟦41⟧\"\n+") && text.ends_with("&v=⟦42⟧\""), "{text}");
+        assert!(text.len() < 400 && !is_truncated(&text), "{text}");
+        assert_eq!(invert(&text), render_replacement(&url(42), &url(41)));
+        assert!(!may_hide_more(&format!("-\"{}\"\n+\"{}\"", url(41), url(42)), &text));
     }
 
     #[test]
