@@ -1,11 +1,12 @@
 import { UnfoldIcon } from "@primer/octicons-react";
-import { type ReactNode, useMemo, useState } from "react";
+import { Fragment, type ReactNode, useMemo, useState } from "react";
 
 import { ShowMore } from "../components/ShowMore";
 import { InOrder } from "../components/Visible";
 import { count } from "../text";
 import { useShown } from "./cut";
-import { alignLines, changedWords, foldRows, type Line, type Range, type Row } from "./rows";
+import { type Piece, piecesOf } from "./pieces";
+import { alignLines, foldRows, type Row } from "./rows";
 
 const FIRST_ROWS = 200;
 
@@ -18,6 +19,8 @@ interface Props {
 /** A real table, so that the browser can search it, a screen reader can read it and a thousand of them stay fast. */
 export function DiffTable({ before, after, isSplit }: Props): ReactNode {
   const [expanded, setExpanded] = useState<ReadonlySet<number>>(new Set());
+  const [opened, setOpened] = useState<ReadonlySet<string>>(new Set());
+  const folds = { opened, onOpen: (fold: string) => setOpened(new Set([...opened, fold])) };
   const rows = useMemo(() => alignLines(before, after), [before, after]);
   const items = useMemo(() => foldRows(rows, expanded), [rows, expanded]);
   const [shown, setShown] = useShown(FIRST_ROWS, items.length);
@@ -41,12 +44,12 @@ export function DiffTable({ before, after, isSplit }: Props): ReactNode {
         </tr>,
       );
     } else if (isSplit) {
-      body.push(<SplitRow key={index} row={item} />);
+      body.push(<SplitRow key={index} row={item} {...folds} />);
     } else if (item.changed) {
-      if (item.before) body.push(<UnifiedRow key={`-${index}`} row={item} side="before" />);
-      if (item.after) added.push(<UnifiedRow key={`+${index}`} row={item} side="after" />);
+      if (item.before) body.push(<UnifiedRow key={`-${index}`} row={item} {...folds} side="before" />);
+      if (item.after) added.push(<UnifiedRow key={`+${index}`} row={item} {...folds} side="after" />);
     } else {
-      body.push(<UnifiedRow key={index} row={item} side="after" />);
+      body.push(<UnifiedRow key={index} row={item} {...folds} side="after" />);
     }
   }
 
@@ -74,61 +77,75 @@ function kindOf(row: Row, side: Side): string | undefined {
   return side === "before" ? "removed" : "added";
 }
 
-function SplitRow({ row }: { row: Row }): ReactNode {
-  const words = changedWords(row);
+interface RowProps {
+  row: Row;
+  /** The names of the folds within lines that the reader has opened. */
+  opened: ReadonlySet<string>;
+  onOpen: (fold: string) => void;
+}
+
+function SplitRow(props: RowProps): ReactNode {
+  const { row } = props;
   return (
     <tr>
       {(["before", "after"] as const).flatMap((side) => [
         <td key={`${side}-number`} className="number" data-kind={kindOf(row, side)} data-number={row[side]?.number} />,
-        <Code key={side} line={row[side]} kind={kindOf(row, side)} words={words[side]} />,
+        <Code key={side} {...props} side={side} />,
       ])}
     </tr>
   );
 }
 
-function UnifiedRow({ row, side }: { row: Row; side: Side }): ReactNode {
+function UnifiedRow(props: RowProps & { side: Side }): ReactNode {
+  const { row, side } = props;
   const kind = kindOf(row, side);
   return (
     <tr>
       <td className="number" data-kind={kind} data-number={kind === "added" ? undefined : row.before?.number} />
       <td className="number" data-kind={kind} data-number={kind === "removed" ? undefined : row.after?.number} />
-      <Code line={row[side]} kind={kind} words={changedWords(row)[side]} />
+      <Code {...props} />
     </tr>
   );
 }
 
-interface CodeProps {
-  line?: Line;
-  kind?: string;
-  words: Range[];
-}
-
-function Code(props: CodeProps): ReactNode {
+function Code({ row, side, opened, onOpen }: RowProps & { side: Side }): ReactNode {
+  const kind = kindOf(row, side);
+  const fold = ({ text, place }: Piece): ReactNode => {
+    // Both sides give a fold the same name, so they open together.
+    const name = `${row.before?.number ?? 0} ${place}`;
+    if (opened.has(name)) return <InOrder text={text} />;
+    return (
+      <button type="button" className="fold-inline" onClick={() => onOpen(name)}>
+        <UnfoldIcon size={12} /> Show {count(Array.from(text).length, "unchanged character")}
+      </button>
+    );
+  };
   return (
-    <td className="code" data-kind={props.kind}>
-      <Highlighted {...props} />
+    <td className="code" data-kind={kind}>
+      <Highlighted kind={kind} pieces={piecesOf(row)[side]} fold={fold} />
     </td>
   );
 }
 
-export function Highlighted({ line, kind, words }: CodeProps): ReactNode {
-  const text = line?.text ?? "";
-  const parts: ReactNode[] = [];
-  let end = 0;
-  for (const [from, to] of words) {
-    parts.push(
-      <InOrder key={`=${end}`} text={text.slice(end, from)} />,
-      <mark key={from}>
-        <InOrder text={text.slice(from, to)} />
-      </mark>,
-    );
-    end = to;
-  }
+interface HighlightedProps {
+  kind?: string;
+  pieces: Piece[];
+  /** Renders a folded piece. Without it, the whole line is shown. */
+  fold?: (piece: Piece) => ReactNode;
+}
+
+export function Highlighted({ kind, pieces, fold }: HighlightedProps): ReactNode {
+  const render = (piece: Piece): ReactNode => {
+    if (piece.kind === "folded" && fold) return fold(piece);
+    const text = <InOrder text={piece.text} />;
+    return piece.kind === "marked" ? <mark>{text}</mark> : text;
+  };
   const Tag = kind === "removed" ? "del" : kind === "added" ? "ins" : "span";
   return (
     <Tag>
-      {parts}
-      <InOrder text={text.slice(end)} />
+      {pieces.map((piece, index) => (
+        <Fragment key={index}>{render(piece)}</Fragment>
+      ))}
     </Tag>
   );
 }

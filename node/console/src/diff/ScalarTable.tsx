@@ -10,16 +10,16 @@ import { type Change, textsOf } from "./changes";
 import { Highlighted } from "./DiffTable";
 import { Origin } from "./inherited";
 import { ChangeLabels, type Slots } from "./labels";
-import { changedWords } from "./rows";
+import { piecesOf } from "./pieces";
+import { LONG_LINE } from "./rows";
 
-const MAX_LENGTH = 200;
 /** Painted at once; the other rows follow in the next render. */
 const FIRST_PAINT_ROWS = 100;
 
 function fitsLine(content: Content): boolean {
   if (content.kind !== "value") return true;
   const { value } = content;
-  if (typeof value === "string") return value.length <= MAX_LENGTH && !value.includes("\n");
+  if (typeof value === "string") return value.length <= LONG_LINE && !value.includes("\n");
   return value === null || typeof value !== "object";
 }
 
@@ -90,7 +90,7 @@ const ValueCells = memo(function ValueCells({ change }: { change: Change }): Rea
   const isMasked = change.before?.kind === "masked" || change.after.kind === "masked";
   const [before, after] = textsOf(change).map((text) => (text === undefined ? undefined : { number: 1, text }));
   const row = { before, after, changed: isMasked || before?.text !== after?.text };
-  const words = changedWords(row);
+  const pieces = piecesOf(row);
   return (["before", "after"] as const).map((side) => {
     const line = row[side];
     const kind = !line ? "filler" : !row.changed ? undefined : side === "before" ? "removed" : "added";
@@ -104,7 +104,7 @@ const ValueCells = memo(function ValueCells({ change }: { change: Change }): Rea
             <LockIcon size={12} /> <em>Secret</em>
           </span>
         ) : (
-          <Highlighted line={line} kind={kind} words={words[side]} />
+          <Highlighted kind={kind} pieces={pieces[side]} />
         )}
         {origin && origin !== effective.namespace && (
           <small>

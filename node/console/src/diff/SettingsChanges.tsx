@@ -6,6 +6,7 @@ import type { Schemas } from "../api/types";
 import { ShowMore } from "../components/ShowMore";
 import { Visible } from "../components/Visible";
 import { DiffTable } from "./DiffTable";
+import { LONG_LINE } from "./rows";
 import { type SettingRow, settingRows } from "./settings";
 
 const FIRST_ROWS = 6;
@@ -59,8 +60,8 @@ function Sides({ row: { before, after, isSet }, isBrief }: { row: SettingRow; is
     );
   }
   const isLong = [before, after].some((text = "") => text.length > INLINE_CHARACTERS);
-  const hasLines = [before, after].some((text) => text?.includes("\n"));
-  const pair = hasLines ? (
+  const needsTable = [before, after].some((text = "") => text.includes("\n") || text.length > LONG_LINE);
+  const pair = needsTable ? (
     <DiffTable before={before} after={after} isSplit={false} />
   ) : (
     <>
