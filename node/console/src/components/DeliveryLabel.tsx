@@ -10,7 +10,8 @@ const LOOKS: Record<string, [label: string, tone: string] | undefined> = {
   RollingOut: ["Rolling out", "info"],
   Baking: ["Baking", "info"],
   Failed: ["Failed", "danger"],
-  Delivered: ["Delivered", "success"],
+  // The nodes mean only that the next read gets the change, so no reader need have it yet.
+  Delivered: ["Available", "success"],
   Ended: ["Ended", "warning"],
 };
 

@@ -76,7 +76,7 @@ test("Now lists what is going on, and no screen calls an aborted change delivere
   const change = page.getByRole("article", { name: "Published in /shop" });
   await loadAllPages(page, change, 1);
   await expect(change).toContainText("Failed");
-  await expect(change).not.toContainText(/Delivered|up to date/);
+  await expect(change).not.toContainText(/Available|Delivered|up to date/);
   await expect(page.getByRole("article", { name: "Settings in /shop" })).toHaveCount(0);
 
   await page.setViewportSize(SIZES.phone);

@@ -48,7 +48,7 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
   await expectState(page, "Published");
   expect(await node.values("/terms")).toEqual({ limit: 6 });
 
-  await expect(region(page, "Timeline")).toContainText("Delivered");
+  await expect(region(page, "Timeline")).toContainText("Available");
 
   await node.call("ada", "PUT", "/namespaces/terms:freeze", { freeze: { reason: "Stocktaking" } });
   await button(page, "Take back").click();

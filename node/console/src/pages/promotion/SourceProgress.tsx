@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import type { PromotionSource } from "../../api/promotion";
 import { Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
-import { someKeys } from "./notes";
+import { shownProgress, someKeys } from "./notes";
 
 /** How far the values got in `from`. Nodes before 0.6 cannot tell. */
 export function SourceProgress({ from, source }: { from: string; source?: PromotionSource }): ReactNode {
@@ -12,13 +12,13 @@ export function SourceProgress({ from, source }: { from: string; source?: Promot
   for (const { key, delivery } of progress) {
     keysByMessage.set(delivery.message, [...(keysByMessage.get(delivery.message) ?? []), key]);
   }
-  const isDelivered = progress.length > 0 && progress.every(({ delivery }) => delivery.state === "Delivered");
+  const isAvailable = progress.length > 0 && progress.every(({ delivery }) => delivery.state === "Delivered");
   return (
-    <Notice tone={isDelivered ? "success" : "warning"} title={`How far it got in ${from}`}>
+    <Notice tone={isAvailable ? "success" : "warning"} title={`How far it got in ${from}`}>
       {progress.length === 0 && <p>The nodes cannot tell.</p>}
       {[...keysByMessage].map(([message, keys]) => (
         <p key={message}>
-          <Visible text={`${someKeys(keys)}: ${message}`} />
+          <Visible text={`${someKeys(keys)}: ${shownProgress(message)}`} />
         </p>
       ))}
     </Notice>

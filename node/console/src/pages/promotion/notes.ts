@@ -17,7 +17,12 @@ export function someKeys(keys: string[]): string {
   return shownKeys(keys.slice(0, MAX_NAMED_KEYS)) + rest;
 }
 
+/** Rewords the nodes' account of a source's progress, in which "delivered" means only that the next read gets it. */
+export function shownProgress(progress: string): string {
+  return progress.replace(/(?<=^|\), )delivered(?=$| \()/g, "available");
+}
+
 /** Tells the target's reviewers where a change comes from, whatever reason is given. */
 export function originNote(origin: string, source?: PromotionSource): string {
-  return `Promoted from ${origin}${source?.summary ? `; at the source: ${source.summary}` : ""}.`;
+  return `Promoted from ${origin}${source?.summary ? `; at the source: ${shownProgress(source.summary)}` : ""}.`;
 }

@@ -78,7 +78,7 @@ export function RolloutPanel({ rollout, shownRequest, children }: Props): ReactN
               {isWatch ? "Live" : unstaged.length > 0 ? "Partly withheld" : "Withheld"}
             </Label>
           ) : (
-            <Label tone="success">Delivered</Label>
+            <DeliveryLabel delivery={{ state: "Delivered" }} />
           )}
         </span>
         {children}
