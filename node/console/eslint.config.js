@@ -22,6 +22,18 @@ export default defineConfig(
     rules: {
       "react-hooks/rules-of-hooks": "error",
       "react-hooks/exhaustive-deps": "error",
+      "no-restricted-imports": [
+        "error",
+        {
+          name: "@tanstack/react-query",
+          importNames: ["useMutation"],
+          message: "Use useSingleMutation, so that a double click acts once.",
+        },
+      ],
+      "no-restricted-properties": [
+        "error",
+        { property: "mutateAsync", message: "Use mutate, so that a double click acts once." },
+      ],
       "no-restricted-syntax": [
         "error",
         {

@@ -12,12 +12,14 @@ import { setNonce } from "get-nonce";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 
+import { ignoreRepeatedClicks } from "./api/mutation";
 import { App } from "./App";
 import { start } from "./auth/session";
 import { cspNonce } from "./theme";
 
 // For the style element with which dialogs lock scrolling.
 setNonce(cspNonce());
+ignoreRepeatedClicks();
 void start();
 
 const root = document.getElementById("root");

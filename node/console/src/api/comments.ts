@@ -1,6 +1,7 @@
-import { useMutation, type UseMutationResult, useQuery, type UseQueryResult } from "@tanstack/react-query";
+import { type UseMutationResult, useQuery, type UseQueryResult } from "@tanstack/react-query";
 
 import { api, dataOf, fresh } from "./client";
+import { useSingleMutation } from "./mutation";
 import { allPages, MAX_PAGE, queryClient } from "./queries";
 import type { Comment, Schemas } from "./types";
 import { once } from "./writes";
@@ -19,7 +20,7 @@ export function useAddComment(
   id: string,
   onAdded: () => void,
 ): UseMutationResult<Comment, Error, Schemas["CommentBody"]> {
-  return useMutation({
+  return useSingleMutation({
     mutationFn: (body) =>
       once([id, body], (key) =>
         dataOf(api.POST(ROUTE, { params: { path: { id } }, headers: { "Idempotency-Key": key }, body })),

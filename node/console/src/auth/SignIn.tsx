@@ -1,10 +1,10 @@
 import { Button, Divider, PasswordInput, Stack } from "@mantine/core";
 import { useDocumentTitle } from "@mantine/hooks";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { navigate } from "wouter/use-browser-location";
 
 import { hasStatus } from "../api/client";
+import { useSingleMutation } from "../api/mutation";
 import type { Schemas } from "../api/types";
 import { CodeBlock } from "../components/CodeBlock";
 import { Avatar } from "../components/Principal";
@@ -58,7 +58,9 @@ async function continueAs(user: { name: string; token: string }): Promise<void> 
 
 function Choices({ config: { providers = [], users = [] } }: { config: Config }): ReactNode {
   const [secret, setSecret] = useState("");
-  const oidc = useMutation({ mutationFn: async (provider: Provider) => (await import("./oidc")).beginLogin(provider) });
+  const oidc = useSingleMutation({
+    mutationFn: async (provider: Provider) => (await import("./oidc")).beginLogin(provider),
+  });
   const pasted = secret.trim().replace(/^(Authorization: *)?Bearer +/i, "");
   const isValid = /^[!-~]*$/.test(pasted);
   return (

@@ -1,10 +1,11 @@
 import { Button, Loader, Textarea } from "@mantine/core";
-import { useMutation, type UseQueryResult } from "@tanstack/react-query";
+import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
 
 import { isRefusal } from "../api/client";
 import { withDrafts } from "../api/drafts";
+import { useSingleMutation } from "../api/mutation";
 import { queryClient, useNamespace } from "../api/queries";
 import type { Namespace, PublishRequest, Schemas, Submission } from "../api/types";
 import { submit } from "../api/writes";
@@ -65,7 +66,7 @@ export function SubmitForm(props: Props): ReactNode {
   const changesNothing = isSame && !checked.standby && !checked.publishAt;
   const isClosed = config.mode !== "kubectl" && namespace?.effective?.workflow.channels?.http === false;
 
-  const send = useMutation({
+  const send = useSingleMutation({
     mutationFn: async (given: Submission) => {
       const body = (await props.prepare?.(given)) ?? given;
       return submit(config.mode === "kubectl" ? await withDrafts(body, secretKeys(checked), me.principal) : body);

@@ -1,11 +1,11 @@
 import { Button, TextInput } from "@mantine/core";
 import { DownloadIcon, LogIcon, ShieldCheckIcon } from "@primer/octicons-react";
-import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
 import { readAudit } from "../api/audit";
 import { api, dataOf, hasStatus } from "../api/client";
+import { useSingleMutation } from "../api/mutation";
 import { allPages, MAX_PAGE, usePages, withNewFlag } from "../api/queries";
 import type { Schemas } from "../api/types";
 import { useLogin } from "../auth/login";
@@ -109,15 +109,15 @@ export function AuditPage(): ReactNode {
     readAudit(namespace, { ...filter, key: keyParameter(parameters), values: "true", limit, cursor });
   const events = usePages(["workflow", "audit", namespace, filter], (cursor) => read("50", cursor));
   const fileName = exportName("audit", namespace, filter);
-  const exportingCsv = useMutation({
+  const exportingCsv = useSingleMutation({
     mutationFn: async () => {
       const all = await allPages((cursor) => read(MAX_PAGE, cursor));
       const rows = all.map((event) => Object.values(CSV_COLUMNS).map((cell) => String(cell(event) ?? "")));
       download(`${fileName}.csv`, toCsv([Object.keys(CSV_COLUMNS), ...rows]));
     },
   });
-  const verification = useMutation({ mutationFn: verifyChain });
-  const exporting = useMutation({
+  const verification = useSingleMutation({ mutationFn: verifyChain });
+  const exporting = useSingleMutation({
     mutationFn: async () => {
       const exported = await withNewFlag((full) => {
         const params = {

@@ -1,10 +1,10 @@
 import { Button, NativeSelect } from "@mantine/core";
 import { HistoryIcon, PencilIcon } from "@primer/octicons-react";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useMemo, useState } from "react";
 import { Link, Redirect, useLocation } from "wouter";
 
 import { api, dataOf, fresh, hasStatus } from "../api/client";
+import { useSingleMutation } from "../api/mutation";
 import { queryClient, useNamespace, usePages } from "../api/queries";
 import type { Schemas } from "../api/types";
 import { rollBack } from "../api/writes";
@@ -249,7 +249,7 @@ function Rollback({ namespace, name: key, to, live, onClose }: RollbackProps): R
   const { me } = useLogin();
   const [, navigate] = useLocation();
   const workflow = useNamespace(namespace)?.effective?.workflow;
-  const instant = useMutation({
+  const instant = useSingleMutation({
     mutationFn: (comment: string) => rollBack(namespace, key, { toVersion: to, comment: comment || undefined }),
     onSuccess: async (request) => {
       await queryClient.invalidateQueries({ queryKey: ["values"] });

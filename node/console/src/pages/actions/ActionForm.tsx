@@ -1,8 +1,8 @@
 import { Checkbox, Textarea } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
 
+import { useSingleMutation } from "../../api/mutation";
 import { readRequest, refreshAfterDecision } from "../../api/queries";
 import { decideRollout, useRollout } from "../../api/rollouts";
 import type { Action } from "../../api/types";
@@ -32,7 +32,7 @@ export function ActionForm({ action, digest = "", revision, isRisky, onClose, ch
   const [full, setFull] = useState(false);
   const { action: kind, namespace, request } = action;
   const [, navigate] = useLocation();
-  const send = useMutation({
+  const send = useSingleMutation({
     mutationFn: async () => {
       const comment = reason.trim() || undefined;
       if (kind === "promote" || kind === "retry" || kind === "abort") {

@@ -1,11 +1,11 @@
 import { Button, NativeSelect, TextInput } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { DownloadIcon, HistoryIcon, PulseIcon } from "@primer/octicons-react";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useMemo, useRef, useState } from "react";
 import { useLocation } from "wouter";
 
 import { api, dataOf, fresh, hasStatus } from "../../api/client";
+import { useSingleMutation } from "../../api/mutation";
 import { deliveriesInterval } from "../../api/polling";
 import { allPages, MAX_PAGE, usePages } from "../../api/queries";
 import type { Schemas } from "../../api/types";
@@ -79,7 +79,7 @@ export function ActivityPage({ namespace }: { namespace: string }): ReactNode {
     deliveriesInterval,
   );
   const changes = useMemo(() => pages.data && joinPages(pages.data), [pages.data]);
-  const exporting = useMutation({
+  const exporting = useSingleMutation({
     mutationFn: async () => {
       const all = await allPages((next) => readPage(namespace, filter, MAX_PAGE, next));
       const name = exportName("activity", namespace, { ...filter, from: startOf(filter) });

@@ -1,9 +1,9 @@
 import { Button, Checkbox, NativeSelect, TextInput } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { Link } from "wouter";
 
 import { api, dataOf, fresh } from "../../api/client";
+import { useSingleMutation } from "../../api/mutation";
 import { useNamespaces, usePages } from "../../api/queries";
 import type { Namespace, Schemas } from "../../api/types";
 import { CodeBlock } from "../../components/CodeBlock";
@@ -30,7 +30,7 @@ export function ApiKeys({ namespace: { path } }: { namespace: Namespace }): Reac
     const page = await dataOf(api.GET("/api/v1/keys", { params: { query: { ...fresh(), limit: "1000", cursor } } }));
     return { ...page, items: page.items.filter((key) => isWithin(scopeOf(key).namespace, path)) };
   });
-  const revoke = useMutation({ mutationFn: revokeKey });
+  const revoke = useSingleMutation({ mutationFn: revokeKey });
   return (
     <>
       <IssueForm path={path} />
@@ -56,7 +56,7 @@ function IssueForm({ path }: { path: string }): ReactNode {
   const { input, set, text, check } = formOf(
     ...useState({ name: "", environment: "prod", days: "90", readOnly: true }),
   );
-  const issue = useMutation({
+  const issue = useSingleMutation({
     gcTime: 0,
     mutationFn: () =>
       issueKey({

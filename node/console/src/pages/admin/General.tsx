@@ -1,8 +1,8 @@
 import { Button, Checkbox, TextInput, Textarea } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { useLocation } from "wouter";
 
+import { useSingleMutation } from "../../api/mutation";
 import type { Namespace } from "../../api/types";
 import { useLooseningEffect } from "../../auth/login";
 import { ErrorAlert } from "../../components/states";
@@ -21,7 +21,7 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
     allCopies: governance.historyRetention?.allCopies ?? false,
   };
   const [, navigate] = useLocation();
-  const remove = useMutation({
+  const remove = useSingleMutation({
     mutationFn: deleteNamespace,
     onSuccess: (pending) =>
       navigate(pending ? urls.request(pending.requestId) : urls.browse(effective?.inheritsFrom[0] ?? "/"), {

@@ -1,8 +1,8 @@
 import { Button, Checkbox, TextInput } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
 
+import { useSingleMutation } from "../../api/mutation";
 import { useNamespaces } from "../../api/queries";
 import type { Namespace } from "../../api/types";
 import { useIsAdmin, useLogin } from "../../auth/login";
@@ -55,7 +55,7 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
   const requireApproval = input.requireApproval ?? inherited?.minApprovers !== 0;
   const undoWindow = initialUndoWindow(inherited);
 
-  const create = useMutation({
+  const create = useSingleMutation({
     mutationFn: async (): Promise<string | undefined> => {
       if (find(path))
         throw new InputError("This path is taken", `${path} already exists. Add the new namespace's name to the path.`);

@@ -1,9 +1,9 @@
 // Saves one part of a namespace's settings, or shows it as YAML if a ConfigNamespace owns them.
 import { Button } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
 
+import { useSingleMutation } from "../../api/mutation";
 import type { Namespace } from "../../api/types";
 import { useGovernsAlone, useLogin } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
@@ -52,7 +52,7 @@ export function SettingsForm<Input>(props: Props<Input>): ReactNode {
   const isChanged = JSON.stringify(input) !== current;
   const base = unsaved && isChanged ? unsaved.base : current;
 
-  const submit = useMutation({
+  const submit = useSingleMutation({
     mutationFn: async (): Promise<Written | { yaml: string }> => {
       if (managedBy) {
         const yaml = configNamespaceYaml(managedBy, toSpec(input));

@@ -1,9 +1,10 @@
 // Loads a request into the editor, so that submitting makes its next revision.
 import { Button } from "@mantine/core";
-import { useMutation, type UseMutationResult } from "@tanstack/react-query";
+import type { UseMutationResult } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useEffectEvent } from "react";
 
 import { api, dataOf, fresh } from "../../api/client";
+import { useSingleMutation } from "../../api/mutation";
 import { queryClient, requestNameQuery, useRequest } from "../../api/queries";
 import { merge } from "../../api/revisions";
 import type { PublishRequest } from "../../api/types";
@@ -67,7 +68,7 @@ async function load(id: string, namespace: string, state: UnsentState): Promise<
 /** Loads the request in the URL's `amend`. */
 export function useAmendLink(namespace: string, state: UnsentState): UseMutationResult<void, Error, string> {
   const id = useQueryParameters().get("amend");
-  const loading = useMutation({ mutationFn: (given: string) => load(given, namespace, state) });
+  const loading = useSingleMutation({ mutationFn: (given: string) => load(given, namespace, state) });
   const start = useEffectEvent(loading.mutate);
   useEffect(() => {
     if (!id) return;

@@ -1,7 +1,8 @@
 // Saves the editor's edits as drafts, and deletes drafts. Each write is an audit event, so none happens while typing.
-import { useMutation, type UseMutationResult } from "@tanstack/react-query";
+import type { UseMutationResult } from "@tanstack/react-query";
 
 import { deleteDraft, putDraft } from "../../api/drafts";
+import { useSingleMutation } from "../../api/mutation";
 import type { Draft, Submission } from "../../api/types";
 import { changeOf, type Edit, type UnsentState } from "../../edits";
 
@@ -45,11 +46,11 @@ export function useDraftWrites(namespace: string, { unsent, update, drafts }: Un
     });
     return { ...submission, changes };
   };
-  const remove = useMutation({
+  const remove = useSingleMutation({
     mutationFn: async (all: Draft[]) => {
       for (const draft of all) await deleteDraft(draft);
     },
     onSettled: () => drafts.refetch(),
   });
-  return { save: useMutation({ mutationFn: saveAll }), remove, prepare };
+  return { save: useSingleMutation({ mutationFn: saveAll }), remove, prepare };
 }

@@ -1,9 +1,9 @@
 import { Checkbox, NativeSelect } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
 
 import { requestErasure, useErasurePlan } from "../../api/erasures";
+import { useSingleMutation } from "../../api/mutation";
 import { queryClient, useNamespace, useNamespaces } from "../../api/queries";
 import type { ErasureTarget } from "../../api/types";
 import { useGovernsAlone, useIsAdmin } from "../../auth/login";
@@ -36,7 +36,7 @@ export function EraseForm({ namespace, target, keys = [], onClose }: Props): Rea
   const erasure = { namespace: wider && mayWiden && wantsWider ? wider : namespace, targets };
   const plan = useErasurePlan(erasure);
   const hasWork = plan.data?.truncated === true || plan.data?.copies?.some(({ kept }) => !kept) === true;
-  const submit = useMutation({
+  const submit = useSingleMutation({
     mutationFn: () => requestErasure(erasure),
     onSuccess: ({ requestId }) => {
       void queryClient.invalidateQueries({ queryKey: ["workflow"] });

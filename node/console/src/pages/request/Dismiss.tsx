@@ -1,8 +1,8 @@
 import { Button, Modal, Textarea } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 
+import { useSingleMutation } from "../../api/mutation";
 import { queryClient } from "../../api/queries";
 import { dismissApproval } from "../../api/writes";
 import { DialogFooter } from "../../components/DialogFooter";
@@ -12,7 +12,7 @@ import { ErrorAlert } from "../../components/states";
 export function Dismiss({ id, approver }: { id: string; approver: string }): ReactNode {
   const [isConfirming, { open, close }] = useDisclosure();
   const [comment, setComment] = useState("");
-  const dismiss = useMutation({
+  const dismiss = useSingleMutation({
     mutationFn: () => dismissApproval(id, { approver, comment: comment.trim() || undefined }),
     onSuccess: close,
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["workflow"] }),

@@ -1,7 +1,8 @@
 // Sends a decision on a request, and says why the node would refuse it.
-import { useMutation, type UseMutationResult } from "@tanstack/react-query";
+import type { UseMutationResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
+import { useSingleMutation } from "../../api/mutation";
 import { refreshAfterDecision } from "../../api/queries";
 import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
 import { decide } from "../../api/writes";
@@ -18,7 +19,7 @@ export function useDecision(
   comment: string,
   onSuccess: () => void,
 ): UseMutationResult<void, Error, ReviewAction> {
-  return useMutation({
+  return useSingleMutation({
     mutationFn: (action: ReviewAction) => decide(request, action, comment),
     onSuccess,
     onSettled: refreshAfterDecision,

@@ -1,8 +1,8 @@
 import { Button, Modal, Textarea, TextInput } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { Link } from "wouter";
 
+import { useSingleMutation } from "../../api/mutation";
 import { refreshAfterDecision, useRequest } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
 import { activate } from "../../api/writes";
@@ -121,7 +121,7 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
   const longest = temporary?.duration ?? "";
   const [duration, setDuration] = useState(longest);
   const [comment, setComment] = useState("");
-  const send = useMutation({
+  const send = useSingleMutation({
     mutationFn: () =>
       activate(id, { ...(isEnd ? { end: true } : { for: duration.trim() }), comment: comment.trim() || undefined }),
     onSuccess: onClose,
