@@ -1,1 +1,0 @@
-import{Br as e,Fi as t,It as n,hr as r}from"./index-DVxsKptP.js";var i=t();function a({failure:t}){if(!t)return null;let a=t.rollout?`Failed in ${t.rollout}`:`Failed`;return t.requestId?i.jsx(e,{className:`label`,"data-tone":`danger`,href:r.request(t.requestId),children:a}):i.jsx(n,{tone:`danger`,children:a})}export{a as t};
