@@ -9,6 +9,7 @@ pub mod extract;
 mod first_read;
 mod gauges;
 pub mod middleware;
+mod namesakes;
 mod released_clients;
 mod request_names;
 pub mod response;

@@ -94,14 +94,23 @@ def plan_promotion(turn: Turn) -> None:
 
 @ROWS.job("check a deploy", "AdmitDeploy", (None,))
 def check_deploy(turn: Turn) -> None:
-    node = turn.company.node
     files = {"app.txt": {"before": None, "content": {"text": "new"}}}
     deploy = {"namespace": PROD, "configMap": "web", "id": "00000000abcd", "user": None, "files": files}
     deploy["isApplied"] = False
-    digest = hashlib.sha256(canonical(deploy).encode()).hexdigest()
+    ask_as_admission(turn, "/admission/deploys", deploy)
+
+
+@ROWS.job("check keys for secrets", "AdmitSecrets", (None,))
+def check_secrets(turn: Turn) -> None:
+    ask_as_admission(turn, "/admission/secrets", {"namespace": PROD, "keys": ["password"]})
+
+
+def ask_as_admission(turn: Turn, path: str, question: dict) -> None:
+    node = turn.company.node
+    digest = hashlib.sha256(canonical(question).encode()).hexdigest()
     statement = {"clusterId": node.cluster_id, "deployDigest": f"sha256:{digest}", "time": timestamp()}
     stamp = node.credentials.stamp("confman.io/deploy-check/v1", statement)
-    turn.timed_call(Call(None, "POST", "/admission/deploys", deploy, {"Confman-Deploy-Stamp": stamp}))
+    turn.timed_call(Call(None, "POST", path, question, {"Confman-Deploy-Stamp": stamp}))
 
 
 # Publish requests

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 pub use confman_core::deploy::{DEPLOYS_LABEL, DeployProgress, DeployScope, DeployScopes};
 use confman_core::digest::Digest;
-use confman_core::ids::{ClusterId, NamespacePath, Timestamp};
+use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, Timestamp};
 use confman_core::stamp::Statement;
 use serde::{Deserialize, Serialize};
 
@@ -90,16 +90,27 @@ pub struct DeployWithdrawal {
     pub cause: String,
 }
 
+/// Admission's question, before Kubernetes stores an object, whether its plain values are for keys that a schema marks as
+/// secret. The nodes answer with the same type, which then lists only those keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SecretCheck {
+    /// The namespace that the object changes.
+    pub namespace: NamespacePath,
+    /// The keys, without their values.
+    pub keys: Vec<ConfigKey>,
+}
+
 /// The header with admission's only credential: a signed [`DeployCheckStatement`], as JSON.
 pub const STAMP_HEADER: &str = "confman-deploy-stamp";
 
-/// Allows the dry run of one deploy for a short time, and nothing else.
+/// Allows the dry run of one deploy, or one [`SecretCheck`], for a short time, and nothing else.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DeployCheckStatement {
     /// The cluster that is asked.
     pub cluster_id: ClusterId,
-    /// The canonical digest of the [`DeployRequest`].
+    /// The canonical digest of the [`DeployRequest`] or [`SecretCheck`].
     pub deploy_digest: Digest,
     /// When it was signed.
     pub time: Timestamp,

@@ -430,6 +430,9 @@ routes! {
     AdmitDeploy: Public Post "/api/v1/admission/deploys", Open,
         "Tells admission whether the rules allow a deploy; answers 401 without its stamp, and stores nothing", NONE,
         body: BodyKind::Json(&[]);
+    AdmitSecrets: Public Post "/api/v1/admission/secrets", Open,
+        "Tells admission which of some keys are secrets; answers 401 without its stamp, and stores nothing", NONE,
+        body: BodyKind::Json(&[]);
 }
 
 #[cfg(test)]

@@ -140,6 +140,10 @@ pub enum Feature {
     InheritedRuns,
     /// Paths can be delegated to more than 256 Kubernetes namespaces.
     ManyDelegations,
+    /// Names that differ only in spelling are not two people.
+    Namesakes,
+    /// A new namespace cannot take the name of a key that its parent inherits.
+    InheritedNames,
     /// In a schema's regular expressions, what JavaScript reads as a plain character is one, such as `\<`.
     JavaScriptPatterns,
 }
@@ -199,6 +203,8 @@ impl Feature {
             | Self::CoAuthorSubjects
             | Self::InheritedRuns
             | Self::ManyDelegations
+            | Self::Namesakes
+            | Self::InheritedNames
             | Self::JavaScriptPatterns => 9,
         }
     }

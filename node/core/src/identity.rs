@@ -6,6 +6,7 @@
 mod certificates;
 mod forge;
 mod names;
+mod namesakes;
 mod people;
 mod validate;
 

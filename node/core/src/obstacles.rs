@@ -16,11 +16,15 @@ use crate::review_rules::ApproverRule;
 /// One root admin requests a change of `/`, and another approves it.
 pub(crate) const MIN_ROOT_ADMINS: usize = 2;
 
+/// Comparing spellings takes quadratic time, and more people than this meet any rule.
+const MAX_COMPARED_PEOPLE: usize = 32;
+
 /// Tells which people the subjects of roles and rules stand for.
 #[derive(Clone, Copy)]
 pub(crate) struct People<'a> {
     identity: &'a Identity,
     counts_sessions: bool,
+    merges_namesakes: bool,
 }
 
 impl<'a> People<'a> {
@@ -28,6 +32,15 @@ impl<'a> People<'a> {
         Self {
             identity,
             counts_sessions: true,
+            merges_namesakes: true,
+        }
+    }
+
+    /// For the rules of ownership, which old log entries replay through.
+    pub(crate) fn by_exact_name(identity: &'a Identity) -> Self {
+        Self {
+            merges_namesakes: false,
+            ..Self::new(identity)
         }
     }
 
@@ -36,6 +49,7 @@ impl<'a> People<'a> {
         Self {
             identity: &cluster.identity,
             counts_sessions: cluster.has(Feature::UnreviewedRequests),
+            merges_namesakes: false,
         }
     }
 
@@ -48,7 +62,11 @@ impl<'a> People<'a> {
             }
             people.extend(self.find(subject));
         }
-        people.len()
+        if !self.merges_namesakes || people.len() > MAX_COMPARED_PEOPLE {
+            return people.len();
+        }
+        let is_first = |person: &&Principal| self.identity.find_namesake(person, people.range(..*person)).is_none();
+        people.iter().filter(is_first).count()
     }
 
     /// An AWS session keeps the roles of its ARN. A login that is an alias never acts with its own roles.

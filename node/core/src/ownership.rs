@@ -1,6 +1,8 @@
 //! A cluster that one person runs. Review is off while [`Identity::owner`] is set, which ends for good once two
 //! people have become its root admins.
 
+use std::collections::BTreeSet;
+
 use crate::identity::Identity;
 use crate::obstacles::{MIN_ROOT_ADMINS, People};
 use crate::principal::{Actor, Principal};
@@ -8,7 +10,22 @@ use crate::stored_text::{self, StoredText};
 
 /// Returns whether `admins` could review each other's changes. An owner with a shared login does not count.
 pub fn are_two_people<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
-    People::new(&identity.without_owner()).count(admins) >= MIN_ROOT_ADMINS
+    People::by_exact_name(&identity.without_owner()).count(admins) >= MIN_ROOT_ADMINS
+}
+
+/// Explains why root `admins` that seem to be two people may be one, who could never approve their own change.
+pub fn find_namesakes(admins: &BTreeSet<Principal>, identity: &Identity) -> Option<String> {
+    let identity = &identity.without_owner();
+    if !are_two_people(admins, identity) || People::new(identity).count(admins) >= MIN_ROOT_ADMINS {
+        return None;
+    }
+    let mut pairs = admins
+        .iter()
+        .filter_map(|one| Some((one, identity.find_namesake(one, admins)?)));
+    let (one, other) = pairs.next()?;
+    Some(format!(
+        "{one} and {other} differ only in spelling, and so count as one person; add a second person, or remove one of them"
+    ))
 }
 
 /// Explains why a cluster with an owner cannot have these root `admins`: they neither leave it to the owner, nor are
@@ -23,7 +40,7 @@ pub(crate) fn find_conflict(admins: &[&Principal], identity: &Identity) -> Optio
         return Some(stored_text::owner_must_remain(owner, &actor.principal));
     }
     let others = admins.iter().copied().filter(|admin| !identity.is_owner(admin));
-    (People::new(identity).count(others) > 0).then(|| stored_text::owner_is_no_person(owner))
+    (People::by_exact_name(identity).count(others) > 0).then(|| stored_text::owner_is_no_person(owner))
 }
 
 /// What is at stake when root admins take over without having approved the request that names them.

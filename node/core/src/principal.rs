@@ -1,4 +1,4 @@
-//! Principals: users, groups, service accounts and API keys. They are compared exactly, never by display name.
+//! Principals: users, groups, service accounts and API keys. Roles match them exactly, never by display name.
 
 use std::collections::BTreeSet;
 use std::fmt;

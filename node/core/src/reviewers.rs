@@ -610,6 +610,28 @@ pub(crate) fn find_contributor_name(
         .find(|name| persons.contains(name) || barred().any(|other| other == name))
 }
 
+/// A name in a request that may be a reviewer's own in another spelling.
+pub(crate) enum Namesake<'a> {
+    Contributor(&'a Principal),
+    Approver(&'a Principal),
+}
+
+/// Finds who has contributed to `request` or approved it under another spelling of `login`. Counting compares names exactly,
+/// so from cluster version 9 such an approval is never recorded.
+pub(crate) fn find_namesake<'a>(
+    request: &'a PublishRequest,
+    identity: &'a Identity,
+    login: &Principal,
+) -> Option<Namesake<'a>> {
+    if let Some(name) = identity.find_namesake(login, contributors(request, identity)) {
+        return Some(Namesake::Contributor(name));
+    }
+    let pulls = request.evidence().into_iter().flat_map(|it| &it.pull_requests);
+    let on_forge = pulls.flat_map(|pull| &pull.record.approvals).map(|it| &it.login);
+    let approvers = request.approvals().flat_map(Step::actor_and_login).chain(on_forge);
+    identity.find_namesake(login, approvers).map(Namesake::Approver)
+}
+
 /// Checks that `login` is provably a different person from all contributors and approvers. The error is the principal
 /// that needs an alias.
 pub(crate) fn check_distinguishable(

@@ -12,7 +12,8 @@ pub struct Warning {
     /// Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
     /// `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort`,
     /// `MixedList`, `InvalidReference`, `FailedBefore`, `ReplacesTemporary`, `ReplacesActivation`, `WasTemporary`,
-    /// `ReplacesUnfinished`, `DisarmsStandby`, `OtherSpelling`, `NotReverted` or `TooManyWarnings`.
+    /// `ReplacesUnfinished`, `DisarmsStandby`, `OtherSpelling`, `SimilarKey`, `OwnKeyRemoved`,
+    /// `HiddenByNamespace`, `NotReverted` or `TooManyWarnings`.
     /// Later versions may add codes.
     #[cfg_attr(feature = "openapi", schema(example = "InvalidSyntax"))]
     pub code: String,
@@ -43,6 +44,12 @@ impl Warning {
     pub const OVERRIDDEN_BY_FINAL: &str = "OverriddenByFinal";
     /// The request adds a setting that another key has in another spelling.
     pub const OTHER_SPELLING: &str = "OtherSpelling";
+    /// The request adds a key whose name is one letter from that of another, or from one that a schema names.
+    pub const SIMILAR_KEY: &str = "SimilarKey";
+    /// A deletion leaves the effective view with an inherited value, and takes the key from readers of own keys.
+    pub const OWN_KEY_REMOVED: &str = "OwnKeyRemoved";
+    /// A descendant's path is that of the new key in another descendant, whose readers therefore cannot get it by path.
+    pub const HIDDEN_BY_NAMESPACE: &str = "HiddenByNamespace";
     /// The request sets `autoUndo`, but no rollout or watch would detect a failure.
     pub const AUTO_UNDO_WITHOUT_TRIGGER: &str = "AutoUndoWithoutTrigger";
     /// The value repeats all or part of a change that has failed, or that the operator has just undone.

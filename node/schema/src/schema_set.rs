@@ -179,6 +179,12 @@ impl SchemaSet {
         &self.schemas
     }
 
+    /// Returns the keys that the schemas name in `properties`.
+    pub fn property_names(&self) -> impl Iterator<Item = &str> {
+        let schemas = self.schemas().iter();
+        schemas.flat_map(|schema| schema.summary().key_names.listed_names())
+    }
+
     pub fn key_rules(&self, key: &str) -> KeyRules {
         let rules = self
             .bindings()
@@ -381,7 +387,8 @@ impl SchemaSet {
         }
         let non_references = object.forms().filter(|(_, form)| *form != ValueForm::Reference);
         let offending = non_references.filter(|(key, _)| self.key_rules(key).secret_ref);
-        let message = "must be a reference to a secret (vault://…, keyvault://…, k8s://secret/…, env://…), not a value";
+        let message = "must be a reference to a secret (vault://…, keyvault://…, k8s://secret/…, env://…), not a value; if \
+                       this was a real secret, rotate it, since it has been stored";
         let violation = |key: &str| key_violation(key, confman::SECRET_REF, message.to_owned());
         offending.map(|(key, _)| (key.to_owned(), violation(key))).collect()
     }

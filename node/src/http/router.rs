@@ -188,7 +188,7 @@ async fn handle(
     if !result.as_ref().is_ok_and(access_log::is_plain) {
         access_log::note_caller(&ctx.caller);
     }
-    result.map_err(|problem| with_request_names(app, &ctx.caller, problem))
+    result.map_err(|problem| with_request_names(app, &ctx.caller, super::namesakes::explain(app, &ctx, problem)))
 }
 
 /// What was not found stays as the caller wrote it, and an overloaded or failing node reads nothing more.
@@ -300,6 +300,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::ReadDeploy => deploys::read(app, ctx).boxed(),
         RouteId::WithdrawDeploy => deploys::withdraw(app, ctx, body).boxed(),
         RouteId::AdmitDeploy => deploys::admit(app, ctx, body).boxed(),
+        RouteId::AdmitSecrets => deploys::find_secrets(app, ctx, body).boxed(),
         RouteId::MoveRollout => internal::move_rollout(app, ctx, body).boxed(),
         RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).boxed(),
         RouteId::ReportFailedDeploys => now::report_deploys(app, ctx, body).boxed(),

@@ -1,6 +1,7 @@
 //! Tests that a namespace's rules protect its effective view: schemas, approvals, freezes and diffs cover inherited
 //! values.
 
+mod broken_reads;
 mod creation;
 mod deletion;
 mod disclosure;

@@ -1,13 +1,14 @@
 //! Validates publish requests: a single key, or the combined result of a change set.
 
-use confman_core::effect::Edit;
+use confman_core::effect::{Edit, Effect};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::principal::Actor;
 use confman_core::proposal::{ActivateStandby, Review};
 use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec, RequestState, Terms};
 use confman_core::rollout::HeldChange;
-use confman_core::snapshot::Snapshot;
+use confman_core::schema::KeyRules;
+use confman_core::snapshot::{Snapshot, lineage};
 use confman_core::unsettled::{History, Withheld};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
@@ -15,6 +16,7 @@ use confman_schema::SchemaSet;
 
 use super::relations::{Delivery, Intent};
 use super::verdict::validates_effective_views;
+use super::view_schemas::ViewSchemas;
 use super::violations::ValidationPurpose;
 use super::{MAX_INLINE_KEYS, ValidationError, Validator, can_read_namespace};
 
@@ -202,12 +204,44 @@ fn load_stored_value<V: Snapshot>(
     }
 }
 
+const fn is_kept_out_of_objects(rules: &KeyRules) -> bool {
+    rules.encrypted || rules.sensitive || rules.secret_ref
+}
+
+impl Validator {
+    /// Returns those of `keys` whose values a Kubernetes object for `namespace` must not contain.
+    pub fn find_secret_keys<V: Snapshot>(
+        &self,
+        view: &V,
+        namespace: &NamespacePath,
+        keys: &[ConfigKey],
+    ) -> Result<Vec<ConfigKey>, ValidationError<V::Error>> {
+        // The rules do not depend on the value.
+        let Some(value) = ConfigValue::from_text("")
+            .ok()
+            .filter(|_| view.namespaces().contains_key(namespace))
+        else {
+            return Ok(Vec::new());
+        };
+        let edit = Edit::Values(keys.iter().map(|key| (key, Some(&value))).collect());
+        let Some(effect) = Effect::compute(view, &lineage(view.namespaces(), namespace), &edit)? else {
+            return Ok(Vec::new());
+        };
+        let schemas = ViewSchemas::new(self, view, &effect)?;
+        let secret = schemas
+            .key_rules(keys.iter())
+            .filter(|(_, rules)| is_kept_out_of_objects(rules));
+        Ok(secret.map(|(key, _)| key.clone()).collect())
+    }
+}
+
 /// Rejects a plain-text secret from a Kubernetes object. It is already exposed in etcd and Git, and must not reach the
 /// log too.
 pub(super) fn reject_plain_secrets(spec: &RequestSpec, verdict: Option<&Verdict>) -> Result<(), Rejection> {
     let is_plain = |value: &ConfigValue| value.value_type() != ValueType::SecretRef && value.protection().is_none();
     let is_exposed = |change: &KeyChangeRef<'_>| {
-        verdict.is_some_and(|verdict| verdict.rules_for(change.key).is_masked()) && change.value.is_some_and(is_plain)
+        verdict.is_some_and(|verdict| is_kept_out_of_objects(verdict.rules_for(change.key)))
+            && change.value.is_some_and(is_plain)
     };
     match spec.change_refs().find(is_exposed) {
         Some(change) => Err(Rejection::PlainSecretInObject {

@@ -8,11 +8,13 @@ mod cost;
 mod failures;
 mod folders;
 mod lists;
+mod reads;
 mod rendering;
 mod spellings;
 mod standby;
 mod switch;
 mod syntax;
+mod typos;
 mod unsettled;
 
 use std::borrow::Cow;
@@ -107,6 +109,7 @@ impl Validator {
                 warnings.extend(unsettled::hidden_change_warnings(request, effect, may_read, names));
                 warnings.extend(failures::request_warnings(&mut baseline, request, may_read)?);
                 warnings.extend(folders::request_warnings(&gate, request, may_read)?);
+                warnings.extend(reads::request_warnings(view, request, effect, may_read));
                 warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read, true)?);
                 self.advisory_warnings(view, request, &edit, effect, may_read, &warnings)
             }

@@ -6,7 +6,6 @@ mod infer;
 pub(crate) mod merge;
 pub(crate) mod proposal;
 pub(crate) mod sensitive;
-pub(crate) mod spelling;
 pub(crate) mod terms;
 pub(crate) mod value;
 pub(crate) mod view;

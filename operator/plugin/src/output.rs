@@ -117,12 +117,12 @@ pub(crate) fn print_notice(text: &str) {
     anstream::eprintln!("{text}");
 }
 
-/// Returns whether a person can see a prompt and answer it.
+/// Returns whether a person can answer a prompt.
 pub(crate) fn can_prompt() -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal()
+    io::stdin().is_terminal()
 }
 
-/// Asks a yes-or-no `question`. If nobody could see it, or the output that it is about, fails with `advice` on how to
+/// Asks a yes-or-no `question`. If nobody can answer, or has seen the output that it is about, fails with `advice` on how to
 /// confirm instead.
 pub(crate) fn confirm(question: &str, advice: &str) -> Result<bool, Failure> {
     if !can_prompt() {

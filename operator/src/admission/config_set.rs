@@ -76,6 +76,9 @@ async fn stamp_edit(
     let spec = config_set::build_request_spec(&set.spec, edit.clone());
     translate::object_size::check_room_for_status("spec.values", &spec)?;
     let cluster = admission.lookup.cluster_for_request(request, &spec).await?;
+    if !spec.changes.is_empty() {
+        super::nodes::check_no_plain_secret(admission, &request.namespace, &translate::request_spec(&spec)?).await?;
+    }
     let author = Author {
         user: signer::to_stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,

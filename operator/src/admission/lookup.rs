@@ -176,7 +176,11 @@ impl ApiServerLookup {
         Ok(listed.map_err(|error| to_lookup_denial(&error))?.items)
     }
 
-    async fn get_config_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<ConfigNamespace, Denial> {
+    pub(super) async fn get_config_namespace(
+        &self,
+        kubernetes_namespace: &str,
+        name: &str,
+    ) -> Result<ConfigNamespace, Denial> {
         let response = self.get_by_name::<ConfigNamespace>(kubernetes_namespace, name).await;
         let found = response.map_err(|error| to_lookup_denial(&error))?;
         found.ok_or_else(|| {

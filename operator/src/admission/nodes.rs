@@ -1,19 +1,24 @@
-//! Asks the nodes whether their rules allow a deploy. Admission calls them as an application does, and its credential is
-//! a stamp that is good for this one question.
+//! Asks the nodes whether their rules allow a deploy, and which keys are secrets. Admission calls them as an application
+//! does, and its credential is a stamp that is good for this one question.
 
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
 use confman_api::client::{Client, ClientOptions, Credential};
-use confman_api::deploy::{DeployCheckStatement, DeployRequest, DeployVerdict};
+use confman_api::deploy::{DeployCheckStatement, DeployRequest, DeployVerdict, SecretCheck};
 use confman_api::digest::Digest;
+use confman_api::internal::RequestSpec;
+use confman_api::stamp::Signed;
+use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::ConfigNamespace;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, ResourceExt as _};
 
+use super::review::Denial;
 use super::signer::now;
 use super::state::Admission;
 use crate::node_client::clients::CA_ENTRY;
+use crate::runtime::conditions::format_list;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -23,17 +28,75 @@ pub(super) async fn check_deploy(
     owner: &ConfigNamespace,
     request: &DeployRequest,
 ) -> Option<DeployVerdict> {
-    let answer = tokio::time::timeout(TIMEOUT, Box::pin(ask(admission, owner, request))).await;
+    let asking = async {
+        let (client, stamp) = connect(admission, owner, Digest::of_canonical(request)).await?;
+        Ok(client.admit_deploy(request, &stamp).await?)
+    };
+    answer_in_time(owner, Box::pin(asking)).await
+}
+
+/// Denies an object that has a plain value for a secret key, so that Kubernetes does not store it. If the nodes cannot be
+/// asked, the object is let in, and they refuse it later.
+pub(super) async fn check_no_plain_secret(
+    admission: &Admission,
+    kubernetes_namespace: &str,
+    spec: &RequestSpec,
+) -> Result<(), Denial> {
+    let is_plain = |value: &ConfigValue| value.value_type() != ValueType::SecretRef;
+    let plain = spec
+        .changes()
+        .filter(|change| change.value.as_ref().is_some_and(is_plain));
+    let keys: Vec<_> = plain.map(|change| change.key).collect();
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let lookup = &admission.lookup;
+    let Ok(owner) = lookup
+        .get_config_namespace(kubernetes_namespace, &spec.namespace_ref)
+        .await
+    else {
+        return Ok(());
+    };
+
+    let asking = async {
+        let namespace = confman_translate::namespace_path(&owner.spec)?;
+        let check = SecretCheck { namespace, keys };
+        let (client, stamp) = connect(admission, &owner, Digest::of_canonical(&check)).await?;
+        Ok(client.find_secret_keys(&check, &stamp).await?.keys)
+    };
+    let secrets = answer_in_time(&owner, Box::pin(asking)).await.unwrap_or_default();
+    if secrets.is_empty() {
+        return Ok(());
+    }
+    let keys = format_list(secrets.iter().map(|key| key.shown().into_owned()));
+    Err(Denial::invalid(format!(
+        "a schema marks these keys as secret, so a Kubernetes object must not contain their values: {keys}. Give the address \
+         of the secret as a reference, or use `kubectl confman submit --draft`. Kubernetes has not stored this object; if the \
+         value is in Git, rotate the secret"
+    )))
+}
+
+async fn answer_in_time<T>(owner: &ConfigNamespace, asking: impl Future<Output = anyhow::Result<T>>) -> Option<T> {
+    let answer = tokio::time::timeout(TIMEOUT, asking).await;
     match answer.unwrap_or_else(|elapsed| Err(elapsed.into())) {
-        Ok(verdict) => Some(verdict),
+        Ok(answer) => Some(answer),
         Err(error) => {
-            tracing::warn!(path = %request.namespace, error = format!("{error:#}"), "the nodes did not check a deploy");
+            tracing::warn!(
+                path = owner.spec.path,
+                error = format!("{error:#}"),
+                "the nodes did not answer admission"
+            );
             None
         }
     }
 }
 
-async fn ask(admission: &Admission, owner: &ConfigNamespace, request: &DeployRequest) -> anyhow::Result<DeployVerdict> {
+/// Returns a client for the nodes of `owner`, and the stamp for the question with this `digest`.
+async fn connect(
+    admission: &Admission,
+    owner: &ConfigNamespace,
+    digest: Digest,
+) -> anyhow::Result<(Client, Signed<DeployCheckStatement>)> {
     let namespace = owner.namespace().unwrap_or_default();
     let connection = owner.status.as_ref().and_then(|status| status.connection.as_ref());
     let connection = connection.context("the ConfigNamespace has no status.connection")?;
@@ -50,7 +113,7 @@ async fn ask(admission: &Admission, owner: &ConfigNamespace, request: &DeployReq
     let stamp = cluster.and_then(|cluster| {
         let statement = DeployCheckStatement {
             cluster_id: cluster.id,
-            deploy_digest: Digest::of_canonical(request),
+            deploy_digest: digest,
             time: now(),
         };
         admission.signer.sign(statement, false)
@@ -62,5 +125,5 @@ async fn ask(admission: &Admission, owner: &ConfigNamespace, request: &DeployReq
         ca_pem,
         timeout: TIMEOUT,
     })?;
-    Ok(client.admit_deploy(request, &stamp).await?)
+    Ok((client, stamp))
 }

@@ -71,6 +71,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     translate::object_size::check_room_for_status("spec", &object.spec)?;
     translate::terms::check_schedule(spec.terms, super::signer::now())?;
     let cluster = admission.lookup.cluster_for_request(request, &object.spec).await?;
+    super::nodes::check_no_plain_secret(admission, &request.namespace, &spec).await?;
     let statement = RequesterStatement {
         user: super::signer::to_stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,

@@ -27,6 +27,7 @@ mod other_authors;
 mod other_namespaces;
 mod permanent_values;
 mod plain_kubectl;
+mod plain_secrets;
 mod port_forward;
 mod promotion;
 mod proxies;

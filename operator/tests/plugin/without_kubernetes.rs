@@ -126,8 +126,6 @@ async fn closed_pipe_neither_drops_nor_confirms_a_change() {
     let approve = format!("kubectl-confman approve {} --context bob", submit(terminal, "20").0);
     let unseen_change = terminal.capture_confirmed(&into_closed_pipe(&approve));
     assert_shows(&unseen_change, 2, &["standard output was closed"]);
-    let unseen_prompt = terminal.capture_confirmed(&format!("{approve} 2>/dev/null"));
-    assert_shows(&unseen_prompt, 2, &[]);
     assert_shows(&terminal.capture_confirmed(&approve), 0, &["published"]);
 }
 

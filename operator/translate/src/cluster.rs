@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{ClusterGovernance, Delegations};
 use confman_api::namespace::{HistoryRetention, OmittedFields, Workflow};
-use confman_api::ownership::{UNPROVEN_ADMINS_RISK, are_two_people, find_unstable_owner};
+use confman_api::ownership::{UNPROVEN_ADMINS_RISK, are_two_people, find_namesakes, find_unstable_owner};
 use confman_api::principal::{Principal, PrincipalKind};
 use confman_crds::{ConfmanClusterSpec, Delegation};
 
@@ -80,6 +80,9 @@ fn parse_owner(spec: &ConfmanClusterSpec) -> Result<Option<Principal>, FieldErro
 /// Returns a warning if review is on and fewer than two root admins can count as people.
 pub fn admins_warning(governance: &ClusterGovernance) -> Option<String> {
     let (root_admins, identity) = (&governance.root_admins, &governance.identity);
+    if let Some(namesakes) = find_namesakes(root_admins, identity) {
+        return Some(format!("spec.rootAdmins: {namesakes}"));
+    }
     if identity.owner.is_some() || are_two_people(root_admins, identity) {
         return None;
     }

@@ -7,7 +7,7 @@ use reqwest::Method;
 
 use super::{Client, ClientError, OperatorClient};
 use crate::deploy::{
-    DeployCheckStatement, DeployProgress, DeployRequest, DeployVerdict, DeployWithdrawal, STAMP_HEADER,
+    DeployCheckStatement, DeployProgress, DeployRequest, DeployVerdict, DeployWithdrawal, STAMP_HEADER, SecretCheck,
 };
 use crate::internal::{CommandResponse, Outcome};
 
@@ -46,6 +46,17 @@ impl Client {
         stamp: &Signed<DeployCheckStatement>,
     ) -> Result<DeployVerdict, ClientError> {
         let mut request = self.json_request(Method::POST, "/api/v1/admission/deploys".to_owned(), deploy)?;
+        request.headers.push((STAMP_HEADER, canonical_json(stamp)));
+        self.send_write(&request).await
+    }
+
+    /// Asks which keys of `check` are secrets. Only admission can sign the `stamp`.
+    pub async fn find_secret_keys(
+        &self,
+        check: &SecretCheck,
+        stamp: &Signed<DeployCheckStatement>,
+    ) -> Result<SecretCheck, ClientError> {
+        let mut request = self.json_request(Method::POST, "/api/v1/admission/secrets".to_owned(), check)?;
         request.headers.push((STAMP_HEADER, canonical_json(stamp)));
         self.send_write(&request).await
     }

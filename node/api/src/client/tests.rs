@@ -213,6 +213,10 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::TakeBackup => drop(client.take_backup().await),
         RouteId::ListBackups => drop(client.list_backups().await),
         RouteId::Parse => drop(client.parse_file(b"A=1".to_vec(), &[("fileName", ".env")]).await),
+        RouteId::AdmitSecrets => {
+            let check = serde_json::from_str(r#"{"namespace": "/shop", "keys": ["password"]}"#).expect("a check");
+            drop(client.find_secret_keys(&check, &deploy_stamp()).await);
+        }
         RouteId::AdmitDeploy => drop(client.admit_deploy(&sample_deploy(), &deploy_stamp()).await),
         RouteId::Whoami => drop(client.whoami().await),
         RouteId::OpenApi => drop(client.get_openapi_document().await),

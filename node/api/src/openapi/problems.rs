@@ -64,7 +64,7 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
     let sets = [
         (true, COMMON_PROBLEMS),
         (
-            route.access != Access::Open || route.id == RouteId::AdmitDeploy,
+            route.access != Access::Open || matches!(route.id, RouteId::AdmitDeploy | RouteId::AdmitSecrets),
             AUTHENTICATION_PROBLEMS,
         ),
         (route.pattern.contains('{'), PATH_PROBLEMS),

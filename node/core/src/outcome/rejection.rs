@@ -211,7 +211,7 @@ pub enum Rejection {
     /// so it must be submitted as a draft or a reference instead.
     #[error(
         "{key} is a secret, which must not be stored in a Kubernetes object: submit it with `kubectl confman submit --draft`, or write a draft over HTTP (PUT \
-         /api/v1/drafts) and name its digest, or give the address of the secret as secretRef. Replace the secret that was in the object"
+         /api/v1/drafts) and name its digest, or give the address of the secret as secretRef. Rotate the secret that was in the object"
     )]
     PlainSecretInObject { key: ConfigKey },
     /// A secret would enter the log without the encryption or keyed digest that its schema requires.

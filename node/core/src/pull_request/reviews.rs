@@ -9,7 +9,7 @@ use crate::identity::{Forge, Identity, NonPersonReason};
 use crate::ids::ConfigKey;
 use crate::namespace::ConfigNamespace;
 use crate::principal::{Actor, Principal};
-use crate::publish_request::{CoveringPullRequest, ForgeApproval, PublishRequest, PullRequestRecord};
+use crate::publish_request::{CoveringPullRequest, ForgeApproval, PublishRequest, PullRequestRecord, Step};
 use crate::review_rules::PullRequestSource;
 use crate::reviewers::{can_review, find_person_without_account};
 use crate::stored_text::{self, StoredText};
@@ -27,6 +27,8 @@ pub(crate) struct ReviewContext<'a> {
     pub(crate) source: &'a PullRequestSource,
     pub(crate) forge: &'a Forge,
     pub(crate) directory: Option<&'a Directory>,
+    /// Whether the cluster version takes names that differ only in spelling for one person.
+    pub(crate) refuses_namesakes: bool,
 }
 
 impl ReviewContext<'_> {
@@ -129,6 +131,17 @@ impl ReviewContext<'_> {
             .collect()
     }
 
+    /// Whether `login` may be someone who wrote or approved the change under another spelling. Of two accounts that approve
+    /// `pull`, the one whose ID sorts first counts.
+    fn has_namesake(&self, pull: &MergedPullRequest, login: &Principal, writers: &BTreeSet<Principal>) -> bool {
+        let approvals = pull.reviews.iter().filter(|it| it.decision == ReviewDecision::Approved);
+        let accounts: Vec<_> = approvals.map(|it| self.forge.login(it.user.id)).collect();
+        let earlier = accounts.iter().filter(|other| *other < login);
+        let in_confman = self.request.approvals().flat_map(Step::actor_and_login);
+        let others = writers.iter().chain(&self.request.contributors).chain(in_confman);
+        self.identity.find_namesake(login, others.chain(earlier)).is_some()
+    }
+
     /// Converts an account's latest review. The error completes a sentence that starts with the account's name.
     fn to_approval(
         &self,
@@ -159,6 +172,9 @@ impl ReviewContext<'_> {
         let mut others = self.request.contributors.iter();
         if others.any(|other| self.identity.resolve_person(other) == *person) {
             Err(stored_text::is_contributor(person))?;
+        }
+        if self.refuses_namesakes && self.has_namesake(pull, &login, contributors) {
+            Err(stored_text::has_namesake(person))?;
         }
         if *person == login
             && let Some(other) = find_person_without_account(self.request, self.identity, &self.forge.name)

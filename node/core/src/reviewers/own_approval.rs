@@ -5,7 +5,8 @@ use std::sync::Arc;
 use super::machines::admins_missing_to_pass;
 use super::{
     Approvals, UnmetRule, admins_missing_to_lift_freeze, can_review, check_distinguishable, count_approvals,
-    find_contributor_name, missing_in_pull_requests, parent_lineage, resolve_step_authors, rules_for_machine,
+    find_contributor_name, find_namesake, missing_in_pull_requests, parent_lineage, resolve_step_authors,
+    rules_for_machine,
 };
 use crate::access::Action;
 use crate::identity::Identity;
@@ -59,6 +60,7 @@ pub fn assess_approval(
             .any(|it| it.is_met_from_below_by(&actor)))
         && identity.check_person(&login.principal, &login.groups).is_ok()
         && find_contributor_name(request, identity, &login.principal).is_none()
+        && find_namesake(request, identity, &login.principal).is_none()
         && check_distinguishable(request, identity, &login.principal).is_ok();
     let is_by_machine = !rules_for_machine(request, lineage, identity, login).is_empty();
     let Some(first) = request

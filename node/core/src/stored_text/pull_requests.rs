@@ -30,6 +30,8 @@ sentences! {
     approved_other_content() = "approved other content than was merged";
     wrote_pull_request() = "wrote or pushed to the pull request";
     is_contributor(person: &Principal) = "is {person}, a contributor of the request";
+    has_namesake(person: &Principal) =
+        "is {person}, who differs only in spelling from someone else who wrote or approved the change";
     may_be_contributor(other: &Principal) =
         "has no alias, and could be {other}, a contributor of the request; map either of them";
     is_no_publisher(person: &Principal, path: &NamespacePath) =

@@ -36,3 +36,16 @@ fn write_with_too_many_descendants_is_rejected_from_version_3() {
     let listed = changes.filter(|it| matches!(it, Change::ListInheritedEvent { .. }));
     assert_eq!(listed.count(), MAX_DESCENDANTS, "{:?}", accepted.result);
 }
+
+#[test]
+fn namespace_cannot_take_the_name_of_an_inherited_key() {
+    use confman_testing::builders::{governance, workflow};
+    for (version, is_accepted) in [(8, true), (9, false)] {
+        let mut world = confman_testing::world::World::with_payments_at(version, workflow(1));
+        world.submit("ada", "r1", "1").expect("a submission");
+        world.approve("bob", "r1").expect("an approval");
+        world.add_namespace("/payments/app", governance(&[]));
+        let declared = world.declare("root", "/payments/app/rate", "rate", governance(&[]));
+        assert_eq!(declared.is_ok(), is_accepted, "{declared:?}");
+    }
+}

@@ -24,6 +24,7 @@ mod machine_rules;
 mod mixed_histories;
 mod model;
 mod names;
+mod namesakes;
 mod notifications;
 mod oracle;
 mod outbox;

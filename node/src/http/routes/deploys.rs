@@ -1,11 +1,11 @@
-//! Checks a deploy for admission, and publishes, follows and withdraws it for the operator.
+//! Checks a deploy, or the keys of an object, for admission, and publishes, follows and withdraws it for the operator.
 
 mod files;
 mod stamp;
 mod verdict;
 
 use axum::body::Body;
-use confman_api::deploy::{DeployProgress, DeployRequest, DeployVerdict, DeployWithdrawal};
+use confman_api::deploy::{DeployProgress, DeployRequest, DeployVerdict, DeployWithdrawal, SecretCheck};
 use confman_api::problem::Problem;
 use confman_core::deploy::DeployRecord;
 use confman_core::outcome::Rejection;
@@ -31,6 +31,25 @@ pub(in crate::http) async fn admit(app: &App, ctx: &RequestContext, body: Body) 
     let request: DeployRequest = body::read_json(ctx, body).await?;
     stamp::check_is_for(&statement, &request)?;
     reply::json(&check(app, request).await?)
+}
+
+/// Tells admission which keys of an object are secrets.
+pub(in crate::http) async fn find_secrets(
+    app: &App,
+    ctx: &RequestContext,
+    body: Body,
+) -> Result<Response<Body>, Problem> {
+    let statement = stamp::verify(app, ctx)?;
+    let check: SecretCheck = body::read_json(ctx, body).await?;
+    stamp::check_is_for(&statement, &check)?;
+
+    app.read_barrier().await?;
+    let (validator, namespace) = (app.validator().clone(), check.namespace.clone());
+    let found = app.read_blocking(move |view| Ok(validator.find_secret_keys(view, &check.namespace, &check.keys)));
+    match found.await? {
+        Ok(keys) => reply::json(&SecretCheck { namespace, keys }),
+        Err(error) => Err(Problem::from_rejection(into_rejection(error)?)),
+    }
 }
 
 /// Tells whether the rules allow a deploy, whatever it would have to wait for. Fails without a quorum.

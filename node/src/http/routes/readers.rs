@@ -30,8 +30,8 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
     let root = target::parse_namespace(target::strip_route_prefix(ctx.path(), "/api/v1/readers"))?;
     let descendants = ctx.bool_parameter("descendants")?;
     check_readable(app, ctx, &root).await?;
-    let changed_views = match ctx.parameter("request") {
-        Some(id) => Some(changed_views(app, &root, id).await?),
+    let changes = match ctx.parameter("request") {
+        Some(id) => Some(find_changes(app, &root, id).await?),
         None => None,
     };
     let _permit = ctx
@@ -39,15 +39,21 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
         .await?;
     let reports = app.reporter.fetch_readers(&root).await;
     let unreachable_nodes = reports.iter().filter(|report| report.is_none()).count();
-    let mut records = run_blocking(move || merge(without_people(reports))).await?;
+    let mut records = without_people(reports);
+    if let Some(changes) = &changes {
+        // A reader of both its own and its inherited keys is concerned if either changes.
+        let concerned = records.iter().filter(|record| changes.concern(record));
+        let concerned: BTreeSet<_> = concerned.map(|record| record.id.clone()).collect();
+        records.retain(|record| concerned.contains(&record.id));
+    }
+    let mut records = run_blocking(move || merge(records)).await?;
     let namespaces = app.reader.state().namespaces();
     let may_read = |path: &NamespacePath| {
         namespaces.contains_key(path) && is_allowed(&namespaces, caller, Action::ReadPublished, path)
     };
-    records.retain(|ReaderRecord { id, scope, .. }| match &changed_views {
-        Some(views) => views.contains(&id.namespace) && (id.namespace == root || *scope == ReadScope::Effective),
-        None => id.namespace == root || (descendants && may_read(&id.namespace)),
-    });
+    if changes.is_none() {
+        records.retain(|ReaderRecord { id, .. }| id.namespace == root || (descendants && may_read(&id.namespace)));
+    }
     let count = records
         .iter()
         .map(|it| (&it.id.principal, &it.id.pod))
@@ -86,8 +92,25 @@ fn merge(mut records: Vec<ReaderRecord>) -> Vec<ReaderRecord> {
     records
 }
 
-/// Returns the namespaces whose values the request `id` would change; none once it is decided.
-async fn changed_views(app: &App, namespace: &NamespacePath, id: &str) -> Result<BTreeSet<NamespacePath>, Problem> {
+/// What a request would change for readers.
+#[derive(Default)]
+struct Changes {
+    /// The request's namespace, if its own keys change. The effective view may stay as it is.
+    own_keys: Option<NamespacePath>,
+    effective_views: BTreeSet<NamespacePath>,
+}
+
+impl Changes {
+    fn concern(&self, record: &ReaderRecord) -> bool {
+        match record.scope {
+            ReadScope::Own => self.own_keys.as_ref() == Some(&record.id.namespace),
+            ReadScope::Effective => self.effective_views.contains(&record.id.namespace),
+        }
+    }
+}
+
+/// Returns what the request `id` would change; nothing once it is decided.
+async fn find_changes(app: &App, namespace: &NamespacePath, id: &str) -> Result<Changes, Problem> {
     let id = RequestId::parse(id).map_err(|_| bad_parameter("request", "must be the ID of a publish request"))?;
     let namespace = namespace.clone();
     let views = app.read_blocking(move |view| {
@@ -95,14 +118,17 @@ async fn changed_views(app: &App, namespace: &NamespacePath, id: &str) -> Result
             return Ok(None);
         };
         if request.state.is_final() {
-            return Ok(Some(BTreeSet::new()));
+            return Ok(Some(Changes::default()));
         }
         let effect = request.compute_effect(view, &lineage(view.namespaces(), &namespace))?;
         let changed = effect.iter().flat_map(|effect| {
             let own = Some(effect.own_view()).filter(|own| own.changes().next().is_some());
             effect.affected_descendants().chain(own)
         });
-        Ok(Some(changed.map(|changed| changed.path().clone()).collect()))
+        Ok(Some(Changes {
+            effective_views: changed.map(|changed| changed.path().clone()).collect(),
+            own_keys: request.effective_changes().next().map(|_| namespace.clone()),
+        }))
     });
     views
         .await?

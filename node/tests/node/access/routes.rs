@@ -202,7 +202,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::DecideRolloutRoot
         | RouteId::ReadSchema => 404,
         RouteId::AddComment => 201,
-        RouteId::AdmitDeploy => 401,
+        RouteId::AdmitDeploy | RouteId::AdmitSecrets => 401,
         // The request is already published.
         RouteId::DecidePublishRequest => 409,
         RouteId::ReadConfig
@@ -285,7 +285,7 @@ async fn every_route_denies_access_by_default() {
     let mut checked = 0;
     for route in ROUTES.iter().filter(|route| route.port != Port::Internal) {
         let name = format!("{:?}", route.id);
-        if route.id == RouteId::AdmitDeploy {
+        if matches!(route.id, RouteId::AdmitDeploy | RouteId::AdmitSecrets) {
             assert_eq!(send(&cluster, route, None).await.status, 401, "{name} needs a stamp");
             continue;
         }

@@ -9,10 +9,10 @@ use serde_json::Value;
 
 use super::key_path::{self, KeyFlag, Purpose};
 use crate::backend::{Backend, http_api, kubernetes};
+use crate::change::draft;
 use crate::change::proposal::Proposal;
 use crate::change::terms::TermOptions;
 use crate::change::value::{ChangeArgs, RequestArgs, object_name_and_key};
-use crate::change::{draft, spelling};
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::failure::Failure;
@@ -101,9 +101,6 @@ async fn submit_at(
         http_api::check_co_authors(&args.change.request)?;
     }
     let nodes = backend.nodes(Some(&location)).await?;
-    if !args.change.delete {
-        Box::pin(spelling::check_on_nodes(&nodes, &location)).await;
-    }
     let proposal = match value.filter(|_| args.draft) {
         // The API server gets a placeholder, because a secret could be guessed from its unkeyed digest.
         Some(value) if args.dry_run => Proposal::Draft(&location, value, Digest::of(b"")),
@@ -142,11 +139,6 @@ async fn submit_without_nodes(
     args: &Submit,
 ) -> Result<(), Failure> {
     let request = args.change.build_request(&connection.options, path, value).await?;
-    if !args.change.delete
-        && let Some(key) = request.spec.keys().next()
-    {
-        spelling::check_in_object(connection, &request.spec.namespace_ref.name, key).await;
-    }
     kubernetes::submit(connection, request, args.wait).await
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups, invalid_field};
 use crate::apply::folders;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::unsettled::search;
@@ -42,7 +42,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let parent = ancestors.first().ok_or(Rejection::ClusterNotInitialised)?;
     let actor = &desired.caller.actor;
     authorize(actor, Action::Govern, ancestors, &parent.path)?;
-    check_path_is_not_key(context, desired.path)?;
+    check_path_is_not_key(context, desired.path, ancestors)?;
     let governance = &desired.settings.governance;
     check_workflow_in_hierarchy(context, desired.path, None, governance.workflow, ancestors)?;
     let descendants = context
@@ -209,24 +209,54 @@ fn withhold_loosenings<V: StateView>(
     Ok(true)
 }
 
-fn check_path_is_not_key<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<(), V> {
+/// Rejects a path at which readers get a key today: one of the parent, or one that the parent inherits.
+fn check_path_is_not_key<V: StateView>(
+    context: &Context<'_, V>,
+    path: &NamespacePath,
+    ancestors: &Lineage,
+) -> ApplyResult<(), V> {
     let Some((parent, name)) = path.split_last() else {
         return Ok(());
     };
     let Ok(key) = ConfigKey::parse(name) else {
         return Ok(());
     };
-    if context.non_plain_entry(&parent, &key)?.is_some()
-        && let Some(deletion) = search(context, &parent, |history, withheld| {
-            history.unsettled_deletion(&parent, &key, withheld)
+    if is_served(context, &parent, &key, path)? {
+        Err(Rejection::NameTaken { path: path.to_string() })?;
+    }
+
+    let has_view = ancestors.first().is_some_and(|nearest| nearest.path == parent);
+    if !has_view || !context.has(Feature::InheritedNames) {
+        return Ok(());
+    }
+    for provider in inheritance_chain(iter_lineage(ancestors)).skip(1) {
+        if is_served(context, &provider.path, &key, path)? {
+            let provider = &provider.path;
+            let detail = format!(
+                "{path} would hide the key {key}, which {parent} inherits from {provider}, from its readers; choose another \
+                 name, or first rename that key"
+            );
+            Err(invalid_field("path", detail))?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether `owner` has `key`. Rejects the new namespace `path` while a deletion of the key can still be taken back.
+fn is_served<V: StateView>(
+    context: &Context<'_, V>,
+    owner: &NamespacePath,
+    key: &ConfigKey,
+    path: &NamespacePath,
+) -> ApplyResult<bool, V> {
+    if context.non_plain_entry(owner, key)?.is_some()
+        && let Some(deletion) = search(context, owner, |history, withheld| {
+            history.unsettled_deletion(owner, key, withheld)
         })?
     {
         Err(deletion.refuse(format!("{path} is a key whose deletion is not settled")))?;
     }
-    match context.entry(&parent, &key)? {
-        Some(entry) if entry.live.is_some() => Err(Rejection::NameTaken { path: path.to_string() })?,
-        Some(_) | None => Ok(()),
-    }
+    Ok(context.entry(owner, key)?.is_some_and(|entry| entry.live.is_some()))
 }
 
 /// If the path has history from a deleted namespace, or already has descendants, rejects settings that would need

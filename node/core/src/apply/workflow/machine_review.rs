@@ -1,12 +1,16 @@
 //! Prepares the review of a machine that an approver rule asks, and records that a request went ahead without one.
 //! `reviewers::machines` decides what counts.
 
+use std::collections::BTreeSet;
+
 use crate::access::Action;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_groups};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
+use crate::reviewers::{Namesake, find_namesake};
 use crate::stored_text;
 
 use crate::identity::{Identity, is_spiffe_subject};
@@ -62,7 +66,7 @@ impl MachineReview {
             key_issuers: key_issuers(context.view, &caller.login).map_err(ApplyError::Storage)?,
             ..new_step(context, StepKind::Approved, caller.principal(), None)
         };
-        let conflict = find_conflict(&request, identity, &approval);
+        let conflict = find_conflict(&request, identity, &approval, context.has(Feature::Namesakes));
         let is_duplicate = conflict.is_none() && !adds_approver(&request, lineage, identity, &approval);
         Ok(Some(Self {
             approval,
@@ -72,12 +76,23 @@ impl MachineReview {
     }
 }
 
-fn find_conflict(request: &PublishRequest, identity: &Identity, approval: &Step) -> Option<Rejection> {
-    let names = machine_names(approval, identity);
-    if let Some(principal) = find_contributor(request, identity, &names).cloned() {
+fn find_conflict(
+    request: &PublishRequest,
+    identity: &Identity,
+    approval: &Step,
+    has_namesakes: bool,
+) -> Option<Rejection> {
+    let is_respelt = |name: &&Principal| {
+        has_namesakes && matches!(find_namesake(request, identity, name), Some(Namesake::Contributor(_)))
+    };
+    let find_among = |names: &BTreeSet<Principal>| {
+        let exact = find_contributor(request, identity, names);
+        exact.or_else(|| names.iter().find(is_respelt)).cloned()
+    };
+    if let Some(principal) = find_among(&machine_names(approval, identity)) {
         return Some(Rejection::SelfApproval { principal });
     }
-    let issuer = find_contributor(request, identity, &approval.key_issuers)?;
+    let issuer = find_among(&approval.key_issuers)?;
     Some(Rejection::KeyNotAccepted {
         principal: approval.actor.clone(),
         detail: format!(

@@ -21,8 +21,8 @@ use crate::principal::{Actor, Principal};
 use crate::proposal::{AuthenticatedReview, Review as ProposedReview, ReviewRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject};
 use crate::reviewers::{
-    can_review, check_distinguishable, find_contributor_name, floor_to_approve, has_approved, is_asked_from_below,
-    resolve_step_authors, review_action,
+    Namesake, can_review, check_distinguishable, find_contributor_name, find_namesake, floor_to_approve, has_approved,
+    is_asked_from_below, resolve_step_authors, review_action,
 };
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
@@ -47,6 +47,8 @@ pub(crate) struct Review<'a> {
     is_admitted_machine: bool,
     /// Set if a rule for machines asks the reviewer.
     machine: Option<MachineReview>,
+    /// Whether the cluster version takes names that differ only in spelling for one person.
+    refuses_namesakes: bool,
 }
 
 type ReviewCheck = fn(&Review<'_>) -> Result<(), Rejection>;
@@ -56,6 +58,7 @@ const APPROVAL_CHECKS: &[ReviewCheck] = &[
     check_request_is_open,
     check_reviewer_is_human,
     check_reviewer_is_not_contributor,
+    check_reviewer_has_no_namesake,
     check_reviewer_is_distinguishable,
     check_reviewed_digest,
     check_reviewer_has_role,
@@ -124,6 +127,7 @@ impl<'a> Review<'a> {
             asked_from_below,
             is_admitted_machine,
             machine,
+            refuses_namesakes: context.has(Feature::Namesakes),
         })
     }
 
@@ -403,6 +407,20 @@ fn check_reviewer_under_new_identity(review: &Review<'_>) -> Result<(), Rejectio
 fn check_reviewer_is_not_contributor(review: &Review<'_>) -> Result<(), Rejection> {
     match find_contributor_name(&review.request, review.identity, &review.reviewer.login) {
         Some(principal) => Err(Rejection::SelfApproval { principal }),
+        None => Ok(()),
+    }
+}
+
+/// Refuses an approval that may be a contributor's, or someone's second, under another spelling of their name.
+fn check_reviewer_has_no_namesake(review: &Review<'_>) -> Result<(), Rejection> {
+    let namesake = find_namesake(&review.request, review.identity, &review.reviewer.login);
+    match namesake.filter(|_| review.refuses_namesakes) {
+        Some(Namesake::Contributor(name)) => Err(Rejection::SelfApproval {
+            principal: name.clone(),
+        }),
+        Some(Namesake::Approver(name)) => Err(Rejection::AlreadyReviewed {
+            principal: name.clone(),
+        }),
         None => Ok(()),
     }
 }

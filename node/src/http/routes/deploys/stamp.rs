@@ -1,10 +1,11 @@
 //! Authenticates admission, which has no login but holds a stamp key.
 
-use confman_api::deploy::{DeployCheckStatement, DeployRequest, STAMP_HEADER};
+use confman_api::deploy::{DeployCheckStatement, STAMP_HEADER};
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::digest::Digest;
 use confman_core::stamp::Signed;
 use confman_core::state::StateView as _;
+use serde::Serialize;
 
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, storage_problem};
@@ -28,13 +29,13 @@ pub(super) fn verify(app: &App, ctx: &RequestContext) -> Result<DeployCheckState
     is_valid.then_some(stamp.statement).ok_or_else(unauthorized)
 }
 
-pub(super) fn check_is_for(statement: &DeployCheckStatement, request: &DeployRequest) -> Result<(), Problem> {
+pub(super) fn check_is_for(statement: &DeployCheckStatement, request: &impl Serialize) -> Result<(), Problem> {
     (statement.deploy_digest == Digest::of_canonical(request))
         .then_some(())
         .ok_or_else(unauthorized)
 }
 
 fn unauthorized() -> Problem {
-    let detail = "only admission can ask this, with a recent stamp for this cluster and deploy";
+    let detail = "only admission can ask this, with a recent stamp for this cluster and question";
     Problem::new(ProblemType::Unauthorized, detail).field(STAMP_HEADER)
 }

@@ -19,6 +19,7 @@ use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::ConfigNamespace;
 use crate::outcome::{Outcome, Rejection};
+use crate::ownership::find_namesakes;
 use crate::proposal::GovernCluster;
 use crate::publish_request::{ClusterChange, GovernanceChange};
 use crate::stamp::stamp_digest;
@@ -143,6 +144,12 @@ fn validate_governance<V: StateView>(
     root: &ConfigNamespace,
 ) -> ApplyResult<(), V> {
     check_root_admins("rootAdmins", &desired.root_admins, &desired.identity)?;
+    if context.has(Feature::Namesakes)
+        && desired.root_admins != before.root_admins
+        && let Some(detail) = find_namesakes(&desired.root_admins, &desired.identity)
+    {
+        Err(invalid_field("rootAdmins", detail))?;
+    }
     check_delegations(&desired.delegations, context.cluster()?.version)?;
     check_settings(context, &with_root_admins(root, desired))?;
     match &root.claim {

@@ -16,7 +16,7 @@ use crate::ids::NamespacePath;
 use crate::log_time::TimeResets;
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, Workflow};
 use crate::outcome::{Outcome, Rejection};
-use crate::ownership::{are_two_people, find_unstable_owner};
+use crate::ownership::{are_two_people, find_namesakes, find_unstable_owner};
 use crate::principal::Principal;
 use crate::proposal::InitialiseCluster;
 use crate::state::{Change, StateView};
@@ -54,6 +54,11 @@ pub(crate) fn apply<V: StateView>(
         Err(invalid_field("identity", "these settings need a preset"))?;
     }
     check_root_admins("rootAdmins", &command.root_admins, &command.identity)?;
+    if Feature::Namesakes.is_in(version)
+        && let Some(detail) = find_namesakes(&command.root_admins.iter().cloned().collect(), &command.identity)
+    {
+        Err(invalid_field("rootAdmins", detail))?;
+    }
     check_delegations(&command.delegations, version)?;
     if let Some(key) = &command.stamp_key {
         stamp_key::validate_stamp_key(key, context.time)?;

@@ -128,6 +128,8 @@ fn attribute(
             source,
             forge,
             directory: None,
+            // Only the writers are evaluated.
+            refuses_namesakes: false,
         };
         let (contributors, writers) = reviews.evaluate_writers(found);
         let known = known.get_or_insert_with(|| empty(&forge.name, found.source));

@@ -14,6 +14,7 @@ use crate::apply::workflow::overtaken::overtaken_reason;
 use crate::apply::workflow::reopening::reopen_if_unapproved;
 use crate::apply::workflow::teams::{RENEWAL_MS, age_of_reading};
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
 use crate::namespace::ConfigNamespace;
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
@@ -217,6 +218,7 @@ fn build_evidence<V: StateView>(
         source,
         forge,
         directory: command.directory.as_ref(),
+        refuses_namesakes: context.has(Feature::Namesakes),
     };
     let mut pull_requests = Vec::new();
     for (index, pull) in command.pull_requests.iter().enumerate() {

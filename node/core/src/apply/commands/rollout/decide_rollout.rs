@@ -235,7 +235,12 @@ fn promote<V: StateView>(
     };
     let mut promoters = vec![name_in_event(context, caller.principal())];
     if skips_soak && !context.cluster()?.identity.is_owner(&caller.login) {
-        let Some(first) = first_promoter(moving, &changes, is_full)?.filter(|first| first != caller.principal()) else {
+        let identity = &context.cluster()?.identity;
+        let is_other = |first: &Principal| {
+            first != caller.principal()
+                && !(context.has(Feature::Namesakes) && identity.may_be_same_person(first, &caller.login))
+        };
+        let Some(first) = first_promoter(moving, &changes, is_full)?.filter(is_other) else {
             let description = stored_text::skip_requested(&moving.describe(&changes));
             let login = Some(Actor {
                 ip: None,
