@@ -49,7 +49,7 @@ impl<'a> People<'a> {
         Self {
             identity: &cluster.identity,
             counts_sessions: cluster.has(Feature::UnreviewedRequests),
-            merges_namesakes: false,
+            merges_namesakes: cluster.has(Feature::Namesakes),
         }
     }
 

@@ -22,7 +22,7 @@ pub const ENCRYPTED: &str = "x-confman-encrypted";
 /// The keyword that marks a key as settable only once.
 pub const IMMUTABLE: &str = "x-confman-immutable";
 const ROTATION_DAYS: &str = "x-confman-rotation-days";
-pub(super) const SECRET_REF: &str = "x-confman-secret-ref";
+pub const SECRET_REF: &str = "x-confman-secret-ref";
 pub const SENSITIVE: &str = "x-confman-sensitive";
 
 /// Returns true if `name` starts with `x-confman`. Ignores case and treats `_` as `-`, so that a misspelt keyword is

@@ -56,7 +56,7 @@ mod tests;
 pub use self::compat::root::*;
 pub use cache::SchemaCache;
 pub use compiled::CompiledSchema;
-pub use confman::{DEPRECATED, ENCRYPTED, IMMUTABLE, SENSITIVE};
+pub use confman::{DEPRECATED, ENCRYPTED, IMMUTABLE, SECRET_REF, SENSITIVE};
 pub use error::{SchemaError, SchemaErrorKind};
 pub use key_reach::KeyReach;
 pub use object::{NamespaceDocument, ParsedValue, SchemaValue, ValueForm};

@@ -9,6 +9,8 @@ use super::App;
 use super::extract::context::{Caller, RequestContext};
 use crate::auth::access::lineage;
 
+/// Bounds the work for each missing key.
+const MAX_COMPARED_SUBJECTS: usize = 64;
 const ALIAS_ADVICE: &str = "if they are two people, give each an alias in spec.identity.aliases of the ConfmanCluster";
 
 /// Adds a sentence to `problem` if a name that differs from the caller's only in spelling explains it.
@@ -52,7 +54,10 @@ fn describe_role(app: &App, person: &Principal, namespace: &NamespacePath) -> Op
     if subjects().any(|subject| subject == person) {
         return None;
     }
-    let name = cluster.identity.find_namesake(person, subjects())?;
+    let users = subjects().filter(|subject| subject.kind == PrincipalKind::User);
+    let name = cluster
+        .identity
+        .find_namesake(person, users.take(MAX_COMPARED_SUBJECTS))?;
     Some(format!(
         "A role names {name}, which differs from {person} only in spelling; an admin must correct the role, or add an alias"
     ))

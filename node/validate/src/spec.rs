@@ -7,13 +7,14 @@ use confman_core::principal::Actor;
 use confman_core::proposal::{ActivateStandby, Review};
 use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec, RequestState, Terms};
 use confman_core::rollout::HeldChange;
-use confman_core::schema::KeyRules;
+use confman_core::schema::Violation;
 use confman_core::snapshot::{Snapshot, lineage};
 use confman_core::unsettled::{History, Withheld};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
-use confman_schema::SchemaSet;
+use confman_schema::{SECRET_REF, SchemaSet, key_violation};
 
+use super::plain_secrets::is_plain_text;
 use super::relations::{Delivery, Intent};
 use super::verdict::validates_effective_views;
 use super::view_schemas::ViewSchemas;
@@ -204,10 +205,6 @@ fn load_stored_value<V: Snapshot>(
     }
 }
 
-const fn is_kept_out_of_objects(rules: &KeyRules) -> bool {
-    rules.encrypted || rules.sensitive || rules.secret_ref
-}
-
 impl Validator {
     /// Returns those of `keys` whose values a Kubernetes object for `namespace` must not contain.
     pub fn find_secret_keys<V: Snapshot>(
@@ -228,10 +225,15 @@ impl Validator {
             return Ok(Vec::new());
         };
         let schemas = ViewSchemas::new(self, view, &effect)?;
-        let secret = schemas
-            .key_rules(keys.iter())
-            .filter(|(_, rules)| is_kept_out_of_objects(rules));
-        Ok(secret.map(|(key, _)| key.clone()).collect())
+        let mut secret_keys = Vec::new();
+        for (key, rules) in schemas.key_rules(keys.iter()) {
+            // A value from before the schema asked for a reference may stay, and a `ConfigSet` repeats it in each edit.
+            let live = view.get_live_version(namespace, key)?.and_then(|version| version.value);
+            if rules.is_masked() || (rules.secret_ref && !live.as_ref().is_some_and(is_plain_text)) {
+                secret_keys.push(key.clone());
+            }
+        }
+        Ok(secret_keys)
     }
 }
 
@@ -239,9 +241,13 @@ impl Validator {
 /// log too.
 pub(super) fn reject_plain_secrets(spec: &RequestSpec, verdict: Option<&Verdict>) -> Result<(), Rejection> {
     let is_plain = |value: &ConfigValue| value.value_type() != ValueType::SecretRef && value.protection().is_none();
+    let is_secret = |key: &ConfigKey, verdict: &Verdict| {
+        let lacks_reference =
+            |violation: &Violation| *violation == key_violation(key.as_str(), SECRET_REF, violation.message.clone());
+        verdict.rules_for(key).is_masked() || verdict.violations.iter().any(lacks_reference)
+    };
     let is_exposed = |change: &KeyChangeRef<'_>| {
-        verdict.is_some_and(|verdict| is_kept_out_of_objects(verdict.rules_for(change.key)))
-            && change.value.is_some_and(is_plain)
+        verdict.is_some_and(|verdict| is_secret(change.key, verdict)) && change.value.is_some_and(is_plain)
     };
     match spec.change_refs().find(is_exposed) {
         Some(change) => Err(Rejection::PlainSecretInObject {

@@ -117,15 +117,15 @@ pub(crate) fn print_notice(text: &str) {
     anstream::eprintln!("{text}");
 }
 
-/// Returns whether a person can answer a prompt.
+/// Returns whether a person would see a prompt, so that an optional one is worth asking.
 pub(crate) fn can_prompt() -> bool {
-    io::stdin().is_terminal()
+    io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
 /// Asks a yes-or-no `question`. If nobody can answer, or has seen the output that it is about, fails with `advice` on how to
 /// confirm instead.
 pub(crate) fn confirm(question: &str, advice: &str) -> Result<bool, Failure> {
-    if !can_prompt() {
+    if !io::stdin().is_terminal() {
         return Err(FailureKind::Usage.with_message(format!("cannot prompt without a terminal. {advice}")));
     }
     if closed_pipe::has_lost_output() {

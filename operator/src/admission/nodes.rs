@@ -1,7 +1,8 @@
 //! Asks the nodes whether their rules allow a deploy, and which keys are secrets. Admission calls them as an application
 //! does, and its credential is a stamp that is good for this one question.
 
-use std::time::Duration;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, anyhow};
 use confman_api::client::{Client, ClientOptions, Credential};
@@ -13,6 +14,7 @@ use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::ConfigNamespace;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, ResourceExt as _};
+use parking_lot::Mutex;
 
 use super::review::Denial;
 use super::signer::now;
@@ -21,6 +23,11 @@ use crate::node_client::clients::CA_ENTRY;
 use crate::runtime::conditions::format_list;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
+/// Nodes that hang are not asked about secrets for this long, so that a sync of many objects does not wait for each.
+const PAUSE_AFTER_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// When a question about secrets last timed out, by the nodes' URL.
+static TIMEOUTS: Mutex<BTreeMap<String, Instant>> = Mutex::new(BTreeMap::new());
 
 /// Returns `None` if no node with a quorum answers in time.
 pub(super) async fn check_deploy(
@@ -57,6 +64,10 @@ pub(super) async fn check_no_plain_secret(
     else {
         return Ok(());
     };
+    let url = owner.status.as_ref().and_then(|status| status.connection.as_ref());
+    let Some(url) = url.map(|connection| &connection.url).filter(|url| !has_timed_out(url)) else {
+        return Ok(());
+    };
 
     let asking = async {
         let namespace = confman_translate::namespace_path(&owner.spec)?;
@@ -64,7 +75,11 @@ pub(super) async fn check_no_plain_secret(
         let (client, stamp) = connect(admission, &owner, Digest::of_canonical(&check)).await?;
         Ok(client.find_secret_keys(&check, &stamp).await?.keys)
     };
+    let started = Instant::now();
     let secrets = answer_in_time(&owner, Box::pin(asking)).await.unwrap_or_default();
+    if started.elapsed() >= TIMEOUT {
+        TIMEOUTS.lock().insert(url.clone(), Instant::now());
+    }
     if secrets.is_empty() {
         return Ok(());
     }
@@ -72,8 +87,14 @@ pub(super) async fn check_no_plain_secret(
     Err(Denial::invalid(format!(
         "a schema marks these keys as secret, so a Kubernetes object must not contain their values: {keys}. Give the address \
          of the secret as a reference, or use `kubectl confman submit --draft`. Kubernetes has not stored this object; if the \
-         value is in Git, rotate the secret"
+         value is in Git, rotate the secret. To remove the mark, change the schema in an earlier commit"
     )))
+}
+
+fn has_timed_out(url: &str) -> bool {
+    let mut timeouts = TIMEOUTS.lock();
+    timeouts.retain(|_, at| at.elapsed() < PAUSE_AFTER_TIMEOUT);
+    timeouts.contains_key(url)
 }
 
 async fn answer_in_time<T>(owner: &ConfigNamespace, asking: impl Future<Output = anyhow::Result<T>>) -> Option<T> {

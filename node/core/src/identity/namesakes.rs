@@ -9,14 +9,13 @@ use icu_normalizer::DecomposingNormalizerBorrowed;
 
 use super::Identity;
 use crate::principal::{Principal, PrincipalKind};
+use crate::text::is_invisible;
 
 impl Identity {
     /// Returns whether the logins `one` and `other` resolve to the same person, or could if one were spelt like the other.
     /// Two people whose logins are spelt alike are told apart by giving each an alias.
     pub fn may_be_same_person(&self, one: &Principal, other: &Principal) -> bool {
-        let others = self.possible_people(other);
-        let is_among_others = |person: &Cow<'_, Principal>| others.iter().any(|it| is_spelt_alike(person, it));
-        self.possible_people(one).iter().any(is_among_others)
+        self.may_be_among(other, &self.possible_people(one))
     }
 
     /// Returns the first of `names` that may be the person behind `login`, although it does not resolve to them.
@@ -25,9 +24,14 @@ impl Identity {
         login: &Principal,
         names: impl IntoIterator<Item = &'n Principal>,
     ) -> Option<&'n Principal> {
-        let person = self.person_of(login);
-        let is_namesake = |name: &&Principal| self.person_of(name) != person && self.may_be_same_person(name, login);
+        let (person, people) = (self.person_of(login), self.possible_people(login));
+        let is_namesake = |name: &&Principal| self.person_of(name) != person && self.may_be_among(name, &people);
         names.into_iter().find(is_namesake)
+    }
+
+    fn may_be_among(&self, login: &Principal, people: &[Cow<'_, Principal>]) -> bool {
+        let is_among = |person: &Cow<'_, Principal>| people.iter().any(|other| is_spelt_alike(person, other));
+        self.possible_people(login).iter().any(is_among)
     }
 
     /// A login without an alias may be another spelling of one that has an alias.
@@ -60,10 +64,9 @@ fn have_same_letters(one: &str, other: &str) -> bool {
 }
 
 fn fold(name: &str) -> String {
-    let is_invisible = |letter: &char| matches!(letter, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}');
     let decomposed = DecomposingNormalizerBorrowed::new_nfkd().normalize_iter(name.chars());
     // Upper case alone would keep `ẞ` apart from `ß`, and lower case alone `ς` from `σ`.
-    let letters = decomposed.filter(|letter| !is_invisible(letter));
+    let letters = decomposed.filter(|letter| !is_invisible(*letter));
     letters
         .flat_map(char::to_lowercase)
         .flat_map(char::to_uppercase)

@@ -123,12 +123,20 @@ impl ReviewContext<'_> {
         (self.names_of(accounts().take(MAX_ACCOUNTS)), logins.collect())
     }
 
-    /// The logins of `users`, and the people that those map to.
+    /// The logins of `users`, and the people that those map to. Someone who has approved in Confman under another spelling
+    /// is included, so that their approval stops counting.
     fn names_of<'u>(&self, users: impl Iterator<Item = &'u ForgeUser>) -> BTreeSet<Principal> {
         let logins = users.map(|user| self.forge.login(user.id));
-        logins
+        let mut names: BTreeSet<_> = logins
             .flat_map(|login| [self.identity.resolve_person(&login), login])
-            .collect()
+            .collect();
+
+        let approvers = self.request.approvals().map(|step| &step.actor);
+        let is_writer =
+            |name: &&Principal| self.refuses_namesakes && self.identity.find_namesake(name, &names).is_some();
+        let respelt: Vec<_> = approvers.filter(is_writer).cloned().collect();
+        names.extend(respelt);
+        names
     }
 
     /// Whether `login` may be someone who wrote or approved the change under another spelling. Of two accounts that approve

@@ -105,6 +105,11 @@ async fn deleting_an_equal_override_names_the_readers_of_own_keys() {
     let id = request["id"].as_str().expect("an ID");
     let readers = tree.user("pat").get(&format!("/readers{child}?request={id}")).await;
     assert_eq!(readers.item_fields("principal"), ["user:corp/amy"]);
+
+    // Below a final key, the effective view does not even change its origin.
+    tree.approve_if_pending(tree.set_final("region", true).await).await;
+    let request = tree.open(child, changes(json!({"region": null}))).await;
+    assert_eq!(warnings(&request), ["OwnKeyRemoved"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,7 @@
 //! Warns about reads that fail although the effective view has the key, so that the diff does not show it.
 
 use confman_core::effect::{Effect, KeyEffect};
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::PublishRequest;
 use confman_core::snapshot::Snapshot;
 use confman_core::warning::Warning;
@@ -15,30 +15,29 @@ pub(super) fn request_warnings<V: Snapshot>(
     effect: &Effect,
     may_read: MayRead<'_>,
 ) -> Vec<Warning> {
-    let mut warnings = Vec::new();
-    for change in request.effective_changes() {
-        let Some(own) = effect.own_view().key(change.key) else {
-            continue;
-        };
-        warnings.extend(own_key_warning(&request.namespace, own));
-        if own.before().is_none() && own.after().is_some() {
-            warnings.extend(hidden_key_warning(view, effect, own, may_read));
-        }
-    }
+    let mut warnings = Vec::from_iter(own_keys_warning(request, effect));
+    let added = effect
+        .own_view()
+        .keys()
+        .filter(|change| change.before().is_none() && change.after().is_some());
+    warnings.extend(added.filter_map(|change| hidden_key_warning(view, effect, change, may_read)));
     warnings
 }
 
-fn own_key_warning(namespace: &NamespacePath, change: &KeyEffect) -> Option<Warning> {
-    let ancestor = &change.after()?.namespace;
-    if change.before()?.namespace != *namespace || ancestor == namespace {
-        return None;
-    }
-    let path = namespace.join(change.key());
-    let message = format!(
-        "readers of /api/v1/config{path} will get 404, and projections without effective: true lose the key. Only the \
-         effective view inherits it from {ancestor}"
+/// One warning names all such keys, so that a clean-up of overrides does not push out other warnings.
+fn own_keys_warning(request: &PublishRequest, effect: &Effect) -> Option<Warning> {
+    let is_inherited = |key: &&ConfigKey| effect.own_view().key(key).and_then(KeyEffect::after).is_some();
+    let deletions = request.effective_changes().filter(|change| change.value.is_none());
+    let keys: Vec<_> = deletions.map(|change| change.key).filter(is_inherited).collect();
+    let urls = summarise_names(
+        keys.iter()
+            .map(|key| format!("/api/v1/config{}", request.namespace.join(key))),
     );
-    Some(Warning::new(Warning::OWN_KEY_REMOVED, change.key(), message))
+    let message = format!(
+        "only the effective view inherits a value instead. Projections without effective: true lose what is deleted, and \
+         readers get 404 for {urls}"
+    );
+    Some(Warning::new(Warning::OWN_KEY_REMOVED, keys.first()?, message))
 }
 
 fn hidden_key_warning<V: Snapshot>(
@@ -64,7 +63,7 @@ fn hidden_key_warning<V: Snapshot>(
     let names = summarise_names(hiding.map(name));
     let message = format!(
         "a namespace has the path of this key where it is inherited, so a read of that path does not get the value: {names}. \
-         Choose another name"
+         Choose another name, since such a namespace cannot be created again while the key exists"
     );
     (!names.is_empty()).then(|| Warning::new(Warning::HIDDEN_BY_NAMESPACE, key, message))
 }

@@ -66,8 +66,17 @@ impl MachineReview {
             key_issuers: key_issuers(context.view, &caller.login).map_err(ApplyError::Storage)?,
             ..new_step(context, StepKind::Approved, caller.principal(), None)
         };
-        let conflict = find_conflict(&request, identity, &approval, context.has(Feature::Namesakes));
-        let is_duplicate = conflict.is_none() && !adds_approver(&request, lineage, identity, &approval);
+        let has_namesakes = context.has(Feature::Namesakes);
+        let conflict = find_conflict(&request, identity, &approval, has_namesakes);
+        let earlier = request
+            .steps
+            .iter()
+            .filter(|step| step.is_by_machine && step.dismissed_at.is_none());
+        let is_respelt = has_namesakes
+            && identity
+                .find_namesake(&caller.login, earlier.map(|it| &it.actor))
+                .is_some();
+        let is_duplicate = conflict.is_none() && (is_respelt || !adds_approver(&request, lineage, identity, &approval));
         Ok(Some(Self {
             approval,
             is_duplicate,

@@ -8,6 +8,7 @@ use crate::apply::context::{ApplyResult, Context, Lineage, check_length, invalid
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::overtaken::overtaken_reason;
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
 use crate::identity::Identity;
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
@@ -36,7 +37,8 @@ pub(crate) fn apply<V: StateView>(
     check_length("check", Some(reason), PullRequestCheck::MAX_MESSAGE_BYTES)?;
     let lineage = context.existing_lineage(&stored.namespace)?;
     let identity = &context.cluster()?.identity;
-    let check = match attribute(&stored, &lineage, identity, command.writers.as_ref()) {
+    let refuses_namesakes = context.has(Feature::Namesakes);
+    let check = match attribute(&stored, &lineage, identity, command.writers.as_ref(), refuses_namesakes) {
         Some(known) => {
             let way_out = describe_way_out(identity, &known.forge, &known.contributors);
             let way_out = way_out.filter(|_| !known.contributors.contains(&stored.requested_by));
@@ -101,6 +103,7 @@ fn attribute(
     lineage: &Lineage,
     identity: &Identity,
     found: Option<&Writers>,
+    refuses_namesakes: bool,
 ) -> Option<Fallback> {
     let empty = |forge: &str, source| Fallback {
         message: String::new(),
@@ -128,8 +131,7 @@ fn attribute(
             source,
             forge,
             directory: None,
-            // Only the writers are evaluated.
-            refuses_namesakes: false,
+            refuses_namesakes,
         };
         let (contributors, writers) = reviews.evaluate_writers(found);
         let known = known.get_or_insert_with(|| empty(&forge.name, found.source));
