@@ -201,7 +201,8 @@ fn read_text(content_type: ContentType, bytes: &[u8]) -> Result<String, ParseErr
         let line = LineIndex::new(&text).line_at(offset);
         return Err(ParseError::new(line, "a NUL byte is not text; save the file as UTF-8"));
     }
-    if !text.ends_with('\n') {
+    // In YAML, the final line break can be part of a value.
+    if content_type != ContentType::Yaml && !text.ends_with('\n') {
         text.push('\n');
     }
     Ok(text)

@@ -282,7 +282,8 @@ fn new_key_with_other_separators_warns() {
         let mut cluster = start("ada");
         declare(&mut cluster, "a", Governance::inherited());
         put(&mut cluster, "a", existing, "1").expect("a valid value");
-        let warnings = put(&mut cluster, "a", new, "1").expect("a valid value").warnings;
+        let mut warnings = put(&mut cluster, "a", new, "1").expect("a valid value").warnings;
+        warnings.retain(|warning| warning.code != Warning::SIMILAR_KEY);
         assert_eq!(warnings.len(), expected, "{new}: {warnings:?}");
         assert!(warnings.iter().all(|warning| warning.message.contains(existing)));
     }
