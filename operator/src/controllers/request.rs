@@ -272,6 +272,7 @@ fn next_reconcile(summary: &RequestSummary, plan: &Plan, result: &RelayResult, c
     let after = |delay: Duration| Requeue::Scheduled(Action::requeue(delay));
     let on_event = Requeue::Scheduled(Action::await_change());
     if let Plan::Wait(Cause { reason, .. }) = plan {
+        #[expect(clippy::wildcard_enum_match_arm, reason = "no event ends any other wait")]
         return match reason {
             Reason::NamespaceMissing | Reason::ClusterMissing if summary.is_final() => None,
             Reason::NamespaceNotReady if summary.is_final() => Some(after(RESYNC_INTERVAL)),

@@ -73,10 +73,10 @@ impl FairQueue {
         if state.dispatched.remove(&name) {
             return true;
         }
-        let stage = RequestStage::from_request(request);
-        if state.queued.get(&name).is_none_or(|queued| stage < *queued) {
-            state.queued.insert(name, stage);
-            let lane = ((namespace, request.spec.namespace_ref.name.clone()), stage);
+        let priority = RequestStage::from_request(request);
+        if state.queued.get(&name).is_none_or(|queued| priority < *queued) {
+            state.queued.insert(name, priority);
+            let lane = ((namespace, request.spec.namespace_ref.name.clone()), priority);
             *state.enqueue_counts.entry(lane.clone()).or_default() += 1;
             let queue = state.queues.entry(lane.clone()).or_default();
             queue.push_back(ObjectRef::from_obj(request));
@@ -123,9 +123,9 @@ impl FairQueue {
             return None;
         }
         loop {
-            let (next, stage) = state.pop()?;
+            let (next, priority) = state.pop()?;
             let name = (next.namespace.clone().unwrap_or_default(), next.name.clone());
-            if state.queued.get(&name) == Some(&stage) {
+            if state.queued.get(&name) == Some(&priority) {
                 state.queued.remove(&name);
                 state.dispatched.insert(name);
                 return Some(next);

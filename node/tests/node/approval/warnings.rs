@@ -296,6 +296,11 @@ async fn shorter_list_replaces_own_items_and_warns_about_inherited_ones() {
     fixture.govern(json!({"warnings": "deny"})).await.assert_status(200);
     fixture.publish("/app", json!({"a[0]": 1, "a[1]": 2, "B:0": 1})).await;
     fixture.publish("/app/eu", json!({"a[0]": 1, "a[1]": 3})).await;
+    let list_warnings = async |namespace, values| {
+        let mut warnings = fixture.dry_run_warnings(namespace, values).await;
+        warnings.retain(|warning| !warning.starts_with("OwnKeyRemoved"));
+        warnings
+    };
     for (namespace, values, expected) in [
         ("/app/eu", json!({"B": []}), ["MixedList | B |", "also get B:0;"]),
         (
@@ -310,10 +315,10 @@ async fn shorter_list_replaces_own_items_and_warns_about_inherited_ones() {
             ["InvalidReference | db |", "VAULT/SECRET"],
         ),
     ] {
-        assert_single_warning(&fixture.dry_run_warnings(namespace, values).await, &expected);
+        assert_single_warning(&list_warnings(namespace, values).await, &expected);
     }
     let harmless = json!({"a[0]": null, "a[1]": null, "B:0": 2, "db": "keyvault://shop/db"});
-    assert_eq!(fixture.dry_run_warnings("/app/eu", harmless).await, [""; 0]);
+    assert_eq!(list_warnings("/app/eu", harmless).await, [""; 0]);
 
     let path = "/parse?fileName=a.yml&flatten=.&arrays=brackets&namespace=/app/eu";
     let parse = fixture.ada.request(reqwest::Method::POST, path);

@@ -85,26 +85,29 @@ async fn no_read_breaks_unannounced_in_random_trees() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn deleting_an_equal_override_names_the_readers_of_own_keys() {
-    let tree = Tree::new(json!({}), json!({})).await;
+    let tree = Tree::new(json!({"roles": {"editor": ["key:reader"]}}), json!({})).await;
     for namespace in [&tree.parent, &tree.child] {
         tree.publish(namespace, json!({"region": "eu"})).await;
     }
     let child = &tree.child;
-    // A user counts as a reader, unless they ask for the published values as a tool does.
-    tree.user("amy")
-        .get(&format!("/config{child}/region"))
-        .await
-        .assert_status(200);
-    tree.user("abe")
-        .get(&format!("/effective{child}/region"))
-        .await
-        .assert_status(200);
+    let application = tree.cluster().api(0);
+    let read = async |route| {
+        application
+            .get(&format!("/{route}{child}/region"))
+            .await
+            .assert_status(200)
+    };
+    let readers_of = async |request: &Value| {
+        let path = format!("/readers{child}?request={}", request["id"].as_str().expect("an ID"));
+        tree.user("pat").get(&path).await.item_fields("principal")
+    };
 
     let request = tree.open(child, changes(json!({"region": null}))).await;
     assert_eq!(warnings(&request), ["OwnKeyRemoved"]);
-    let id = request["id"].as_str().expect("an ID");
-    let readers = tree.user("pat").get(&format!("/readers{child}?request={id}")).await;
-    assert_eq!(readers.item_fields("principal"), ["user:corp/amy"]);
+    read("effective").await;
+    assert_eq!(readers_of(&request).await, [""; 0]);
+    read("config").await;
+    assert_eq!(readers_of(&request).await, ["key:reader"]);
 
     // Below a final key, the effective view does not even change its origin.
     tree.approve_if_pending(tree.set_final("region", true).await).await;

@@ -129,7 +129,7 @@ async fn revealing_different_type_warns_and_deny_rejects() {
     let tree = with_override(json!({})).await;
     tree.publish(&tree.parent, json!({"port": "unseen"})).await;
     let planned = tree.dry_run(&tree.child, changes(json!({"port": null}))).await;
-    assert_eq!(warnings(&planned.json()), ["TypeChanged"]);
+    assert_eq!(warnings(&planned.json()), ["OwnKeyRemoved", "TypeChanged"]);
     tree.govern(&tree.child, json!({"workflow": {"warnings": "deny"}}))
         .await;
     let rejected = tree.submit(&tree.child, changes(json!({"port": null}))).await;

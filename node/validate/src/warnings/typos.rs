@@ -2,7 +2,7 @@
 
 use confman_core::effect::{Edit, Effect, KeyEffect};
 use confman_core::ids::ConfigKey;
-use confman_core::setting_name::to_shown;
+use confman_core::setting_name::{FOLDER_SEPARATOR, to_shown};
 use confman_core::snapshot::Snapshot;
 use confman_core::warning::Warning;
 
@@ -12,9 +12,11 @@ use super::super::{MAX_KEYS, Validator};
 const MIN_LETTERS: usize = 5;
 /// A request that adds more keys is an import, and was not typed.
 const MAX_NEW_KEYS: usize = 20;
+/// Warnings that already send the reviewer to a key's name.
+const ABOUT_THE_NAME: [&str; 2] = [Warning::OTHER_SPELLING, Warning::NOT_RENDERABLE];
 
 impl Validator {
-    /// Skips the keys that `earlier` warnings say are another spelling.
+    /// Skips the keys that `earlier` warnings say are another spelling, or cannot be rendered.
     pub(super) fn typo_warnings<V: Snapshot>(
         &self,
         view: &V,
@@ -33,9 +35,8 @@ impl Validator {
 
         let mut warnings = Vec::new();
         for key in new_keys {
-            let is_reported = earlier
-                .iter()
-                .any(|it| it.key == *key && it.code == Warning::OTHER_SPELLING);
+            let mut own_warnings = earlier.iter().filter(|it| it.key == *key);
+            let is_reported = own_warnings.any(|it| ABOUT_THE_NAME.contains(&it.code.as_str()));
             if is_reported || named.iter().any(|name| to_shown(name) == key.shown()) {
                 continue;
             }
@@ -72,7 +73,9 @@ fn find_similar_key<V: Snapshot>(view: &V, effect: &Effect, key: &ConfigKey) -> 
 /// Whether one letter of `meant` was added, left out, replaced or swapped with the next, apart from case and separators.
 /// Names that differ in a digit or in a word of one letter are a series, such as `shard-1` or `zone-a`.
 fn is_typo(typed: &str, meant: &str) -> bool {
-    if typed.len().abs_diff(meant.len()) > MIN_LETTERS {
+    // Consul's clients mark a folder with a key that ends in the separator.
+    let is_folder = |name: &str| name.ends_with(FOLDER_SEPARATOR);
+    if typed.len().abs_diff(meant.len()) > MIN_LETTERS || is_folder(typed) != is_folder(meant) {
         return false;
     }
     let letters = |name: &str| -> Vec<char> { name.to_lowercase().chars().filter(|it| it.is_alphanumeric()).collect() };

@@ -107,12 +107,10 @@ pub(super) async fn look_up(
     };
 
     let is_for_another = summary.stamped_cluster_id.iter().any(|id| *id != connection.cluster_id);
-    let view = match read_request(&connection.client, id).await? {
-        RequestLookup::NotSubmitted if is_for_another => RequestLookup::Lost,
-        view => view,
-    };
+    let view = read_request(&connection.client, id).await?;
+    let is_lost = is_for_another && matches!(view, RequestLookup::NotSubmitted);
     Ok(Lookup {
-        view,
+        view: if is_lost { RequestLookup::Lost } else { view },
         client: Some(connection.client),
         path: Some(connection.path),
         namespace_revision: connection.revision,
