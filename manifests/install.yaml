@@ -1099,6 +1099,10 @@ spec:
                   url:
                     description: Base URL inside Kubernetes, without `/api/v1`. It uses `https` if the cluster offers TLS.
                     type: string
+                  valuesUrl:
+                    description: URL that returns this namespace's values, including inherited ones, as one JSON object.
+                    nullable: true
+                    type: string
                 required:
                 - url
                 type: object

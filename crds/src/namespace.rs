@@ -292,6 +292,9 @@ pub struct HeldConfigMap {
 pub struct Connection {
     /// Base URL inside Kubernetes, without `/api/v1`. It uses `https` if the cluster offers TLS.
     pub url: String,
+    /// URL that returns this namespace's values, including inherited ones, as one JSON object.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub values_url: Option<String>,
     /// Name of the `ConfigMap` in this Kubernetes namespace whose `ca.crt` verifies the nodes. Absent for plain HTTP,
     /// for a certificate that comes without a CA, and while the condition `CaPublished` is false.
     #[serde(default, skip_serializing_if = "Option::is_none")]

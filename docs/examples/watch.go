@@ -1,10 +1,10 @@
-// Prints a namespace's effective view as JSON, and again after each change.
+// Prints a namespace's values as JSON, and again after each change. See docs/guides/applications.md.
 //
-// Usage: go run watch.go http://demo.config.svc:8080 /teams/payments /var/run/confman/token
-// For https, set SSL_CERT_FILE to the file with the cluster's CA.
+// Usage: CONFMAN_URL=… CONFMAN_TOKEN_FILE=… [CONFMAN_CA_FILE=…] go run watch.go /shop values.json
 package main
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -13,41 +13,29 @@ import (
 	"log"
 	"math/rand"
 	"net/http"
-	"net/url"
 	"os"
 	"strings"
 	"time"
 )
 
-var client = &http.Client{Timeout: 45 * time.Second}
-
-type page struct {
-	Items []struct {
-		Key   string
-		Value json.RawMessage
-	}
-	Pagination struct{ NextCursor string }
-}
-
-// reloadCA makes the client trust what SSL_CERT_FILE holds now. By itself, Go reads that file only once.
-func reloadCA() {
-	roots, systemErr := x509.SystemCertPool()
-	ca, fileErr := os.ReadFile(os.Getenv("SSL_CERT_FILE"))
-	if systemErr == nil && fileErr == nil && roots.AppendCertsFromPEM(ca) {
-		transport := http.DefaultTransport.(*http.Transport).Clone()
-		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
-		client.CloseIdleConnections()
-		client.Transport = transport
-	}
-}
-
-// get returns one page and its log index. The page is nil if nothing has changed.
-func get(address, tokenFile string) (result *page, index string, err error) {
-	token, err := os.ReadFile(tokenFile) // The kubelet rotates the token, so read it for every request.
+// read returns the JSON text and its index. Given an index, it waits for a change; no text means that there was none.
+func read(url, index string) (text []byte, next string, err error) {
+	// Kubernetes replaces the token and the CA, so read both for every request.
+	token, err := os.ReadFile(os.Getenv("CONFMAN_TOKEN_FILE"))
 	if err != nil {
 		return nil, "", err
 	}
-	request, err := http.NewRequest(http.MethodGet, address, nil)
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	if ca, err := os.ReadFile(os.Getenv("CONFMAN_CA_FILE")); err == nil {
+		transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
+	}
+	client := http.Client{Transport: transport, Timeout: 10 * time.Second}
+	if index != "" {
+		url, client.Timeout = url+"&wait=30s&index="+index, 45*time.Second
+	}
+
+	request, err := http.NewRequest(http.MethodGet, url, nil)
 	if err != nil {
 		return nil, "", err
 	}
@@ -57,46 +45,45 @@ func get(address, tokenFile string) (result *page, index string, err error) {
 		return nil, "", err
 	}
 	defer response.Body.Close()
-	if response.StatusCode == http.StatusOK {
-		err = json.NewDecoder(response.Body).Decode(&result)
-	} else if response.StatusCode != http.StatusNotModified {
-		problem, _ := io.ReadAll(response.Body)
-		err = fmt.Errorf("%s: %s", response.Status, problem)
+	text, err = io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusNotModified && (response.StatusCode != http.StatusOK || !json.Valid(text)) {
+		return nil, "", fmt.Errorf("%s: %s", response.Status, text)
 	}
-	return result, response.Header.Get("Confman-Index"), err
+	return text, response.Header.Get("Confman-Index"), err
 }
 
-// watch passes each complete view to apply. After an error it retries, and the caller keeps the last one.
-func watch(address, tokenFile string, apply func(map[string]json.RawMessage)) {
-	for wait := ""; ; {
-		config := map[string]json.RawMessage{}
-		current, index, err := get(address+"?limit=1000"+wait, tokenFile)
-		for err == nil && current != nil {
-			for _, item := range current.Items {
-				config[item.Key] = item.Value
+// watch passes the values to apply whenever they change. If the first read fails, it starts from the saved ones.
+func watch(namespace, saved string, apply func(json.RawMessage)) {
+	server := strings.TrimSuffix(os.Getenv("CONFMAN_URL"), "/")
+	url := server + "/api/v1/effective" + strings.TrimSuffix(namespace, "/") + "?plain=true"
+	var current []byte
+	for index := ""; ; {
+		text, next, err := read(url, index)
+		index = next
+		if err == nil && len(text) > 0 && !bytes.Equal(text, current) {
+			current = text
+			apply(current)
+			if err = os.WriteFile(saved+".new", text, 0o600); err == nil {
+				err = os.Rename(saved+".new", saved)
 			}
-			if current.Pagination.NextCursor == "" {
-				apply(config)
-				break
-			}
-			current, _, err = get(address+"?limit=1000&cursor="+url.QueryEscape(current.Pagination.NextCursor), tokenFile)
 		}
 		if err != nil {
 			log.Print("retrying: ", err)
+			if last, _ := os.ReadFile(saved); current == nil && json.Valid(last) {
+				current = last
+				apply(current)
+			}
 			time.Sleep(time.Duration(500+rand.Intn(1000)) * time.Millisecond)
-			reloadCA()
-			continue
 		}
-		wait = "&wait=30s&index=" + index
 	}
 }
 
 func main() {
-	if len(os.Args) != 4 {
-		log.Fatal("usage: watch URL NAMESPACE TOKEN_FILE")
+	if len(os.Args) != 3 {
+		log.Fatal("usage: CONFMAN_URL=… CONFMAN_TOKEN_FILE=… watch NAMESPACE SAVED_FILE")
 	}
-	watch(os.Args[1]+"/api/v1/effective"+strings.TrimSuffix(os.Args[2], "/"), os.Args[3], func(config map[string]json.RawMessage) {
-		line, _ := json.Marshal(config) // Cannot fail: the values were parsed as JSON.
+	watch(os.Args[1], os.Args[2], func(values json.RawMessage) {
+		line, _ := json.Marshal(values) // Cannot fail: the text is valid JSON.
 		fmt.Println(string(line))
 	})
 }

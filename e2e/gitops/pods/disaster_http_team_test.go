@@ -147,7 +147,7 @@ func (h httpTeam) startReaders() {
 }
 
 func (h httpTeam) startAllowedReaders() {
-	watcher := func(command ...string) []string { return append(command, h.serviceURL(), "/"+h.name, tokenFile) }
+	watcher := func(command ...string) []string { return append(command, "/"+h.name, "/values.json") }
 	h.startPod("checkout", map[string][]string{
 		"go":         watcher("/watch"),
 		"python":     watcher("/python3", "/watch.py"),
@@ -160,7 +160,9 @@ func (h httpTeam) startPod(account string, commands map[string][]string) {
 	library := h.askPython("os.path.dirname(os.__file__)")
 	environment := []fields{
 		{"name": "SSL_CERT_FILE", "value": caFile},
-		{"name": "NODE_EXTRA_CA_CERTS", "value": caFile},
+		{"name": "CONFMAN_URL", "value": h.serviceURL()},
+		{"name": "CONFMAN_TOKEN_FILE", "value": tokenFile},
+		{"name": "CONFMAN_CA_FILE", "value": caFile},
 		{"name": "PYTHONPATH", "value": "/python:/python/lib-dynload"},
 	}
 	mounts := []fields{

@@ -1,4 +1,5 @@
-//! The programs in `docs/examples` follow a real node through a change, a restart and a token rotation.
+//! The programs in `docs/examples` follow a real node through a change, a restart, a new credential and a start
+//! during an outage, directly and through nginx.
 
 use std::path::Path;
 use std::process::Command;
@@ -10,11 +11,13 @@ use confman_e2e::harness::nodes::{LocalNodes, Options};
 use confman_e2e::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
 use confman_e2e::harness::processes::Process;
 use confman_e2e::harness::repository_root;
+use confman_launcher::wait::eventually;
 use serde_json::{Map, Value, json};
 
+use crate::nginx::Nginx;
 use crate::service_accounts::send;
 
-/// One more key than the examples request per page.
+/// One more key than fit on a page of the view with metadata.
 const KEYS: usize = 1001;
 
 #[tokio::test]
@@ -45,7 +48,13 @@ async fn examples_follow_changes_across_restart_and_token_rotation() -> anyhow::
 
     let token_file = dir.path().join("token");
     std::fs::write(&token_file, issuer.token("old"))?;
-    let mut examples = start_examples(dir.path(), &nodes.http[0], &token_file)?;
+    let nginx = Nginx::start(dir.path(), &nodes.http[0]).await?;
+    let urls = [
+        format!("http://{}", nodes.http[0]),
+        format!("{}/confman/", nginx.origin),
+    ];
+    build_go_example(dir.path())?;
+    let mut examples = start_examples(dir.path(), "first", &urls)?;
     wait_until_printed(&mut examples, &view).await?;
 
     view.insert("inherited".to_owned(), json!({"retries": 3}));
@@ -56,9 +65,38 @@ async fn examples_follow_changes_across_restart_and_token_rotation() -> anyhow::
     let roles = json!({"roles": {"viewer": [subject("new")]}});
     send_expecting_success(&nodes, &admin, "PUT /api/v1/namespaces/apps:roles", &roles).await?;
     nodes.restart(0).await?;
-    view.insert("key-999".to_owned(), json!("on the second page"));
+    view.insert("key-999".to_owned(), json!("größer"));
     send_expecting_success(&nodes, &admin, "PUT /api/v1/config/apps/key-999", &view["key-999"]).await?;
+    wait_until_printed(&mut examples, &view).await?;
+    wait_until_saved(dir.path(), examples.len(), &view).await;
+
+    drop(examples);
+    nodes.processes()[0].signal("KILL")?;
+    let mut examples = start_examples(dir.path(), "second", &urls)?;
+    wait_until_printed(&mut examples, &view).await?;
+
+    std::fs::write(&token_file, format!("{}\n", nodes.api_key))?;
+    nodes.restart(0).await?;
+    view.insert("db".to_owned(), json!({"url": "postgres"}));
+    send_expecting_success(
+        &nodes,
+        &admin,
+        "PUT /api/v1/config/apps/db%C2%A6url",
+        &json!("postgres"),
+    )
+    .await?;
     wait_until_printed(&mut examples, &view).await
+}
+
+async fn wait_until_saved(dir: &Path, count: usize, view: &Map<String, Value>) {
+    for number in 0..count {
+        eventually("the values are saved", async || {
+            let text = std::fs::read(dir.join(format!("{number}.json"))).unwrap_or_default();
+            let is_saved = serde_json::from_slice(&text).ok().as_ref() == Some(view);
+            is_saved.then_some(()).ok_or(format!("watcher {number}"))
+        })
+        .await;
+    }
 }
 
 pub(crate) async fn send_expecting_success(
@@ -72,27 +110,41 @@ pub(crate) async fn send_expecting_success(
     Ok(response)
 }
 
-fn start_examples(dir: &Path, node: &str, token_file: &Path) -> anyhow::Result<Vec<Process>> {
-    let examples = repository_root().join("docs/examples");
-    // `go run` would leave its child behind when it is killed.
-    let binary = dir.join("watch");
+/// `go run` would leave its child behind when it is killed.
+fn build_go_example(dir: &Path) -> anyhow::Result<()> {
     let mut build = Command::new(repository_root().join("e2e/scripts/go"));
-    build.args(["build", "-o"]).arg(&binary).arg(examples.join("watch.go"));
+    build.args(["build", "-o"]).arg(dir.join("watch"));
+    build.arg(repository_root().join("docs/examples/watch.go"));
     let outcome = build.output().context("run go")?;
     anyhow::ensure!(outcome.status.success(), "{}", String::from_utf8_lossy(&outcome.stderr));
-    let (mut python, mut javascript) = (Command::new("python3"), Command::new("node"));
-    python.arg(examples.join("watch.py"));
-    javascript.arg(examples.join("watch.mjs"));
-    let commands = [
-        ("go", Command::new(binary)),
-        ("python", python),
-        ("javascript", javascript),
-    ];
-    let started = commands.into_iter().map(|(name, mut command)| {
-        command.arg(format!("http://{node}")).arg("/apps").arg(token_file);
-        Process::start(name, command.env("no_proxy", "*"), dir)
-    });
-    started.collect()
+    Ok(())
+}
+
+/// Starts each example for each of `urls`. Each saves its values under its position in the result.
+fn start_examples(dir: &Path, run: &str, urls: &[String]) -> anyhow::Result<Vec<Process>> {
+    let (examples, mut started) = (repository_root().join("docs/examples"), Vec::new());
+    for url in urls {
+        let (mut python, mut javascript) = (Command::new("python3"), Command::new("node"));
+        python.arg(examples.join("watch.py"));
+        javascript.arg(examples.join("watch.mjs"));
+        for (name, mut command) in [
+            ("go", Command::new(dir.join("watch"))),
+            ("python", python),
+            ("node", javascript),
+        ] {
+            let number = started.len();
+            command.arg("/apps").arg(dir.join(format!("{number}.json")));
+            command
+                .env("CONFMAN_URL", url)
+                .env("CONFMAN_TOKEN_FILE", dir.join("token"));
+            started.push(Process::start(
+                &format!("{run}-{number}-{name}"),
+                command.env("no_proxy", "*"),
+                dir,
+            )?);
+        }
+    }
+    Ok(started)
 }
 
 async fn wait_until_printed(examples: &mut [Process], view: &Map<String, Value>) -> anyhow::Result<()> {

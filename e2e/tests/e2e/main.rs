@@ -15,6 +15,7 @@ mod kube;
 mod kubeconform;
 mod lifecycle;
 mod maintenance;
+mod nginx;
 mod nginx_reviewer;
 mod quickstart;
 mod released;

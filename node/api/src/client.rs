@@ -55,7 +55,7 @@ pub enum ClientError {
     #[error("refused: {0}")]
     Refused(Rejection, Box<Problem>),
     /// A node or a proxy responded with an error status that is neither a rejection nor an unknown outcome.
-    #[error("the node answered {} {}: {}", .0.status, .0.title, .0.detail)]
+    #[error("{}", describe_problem(.0))]
     Problem(Box<Problem>),
     /// No endpoint could be reached, none responded to a read, or the request could not be built; nothing changed.
     #[error("no node can be reached: {0}")]
@@ -67,6 +67,17 @@ pub enum ClientError {
     /// been applied. Retry it with the same ID.
     #[error("the outcome is not known: {0}")]
     OutcomeUnknown(String),
+}
+
+fn describe_problem(problem: &Problem) -> String {
+    if problem.is_from_confman() {
+        format!(
+            "the node answered {} {}: {}",
+            problem.status, problem.title, problem.detail
+        )
+    } else {
+        problem.detail.clone()
+    }
 }
 
 impl ClientError {

@@ -82,7 +82,7 @@ limits! {
     CONNECTIONS = "connections", 4_096, "connections", "Most open connections per port, excluding those that carry a watch (`--max-connections`). An address that is not a proxy may hold as many as remain free, so at most half.";
     CONCURRENT_REQUESTS = "requests", 2_048, "requests", "Most concurrent requests per port, at most three quarters of them from one address. The same number may also be in a long wait, at most half of them from one address.";
     STREAMS_PER_CONNECTION = "streams", 256, "requests", "Most concurrent requests per connection (HTTP/2).";
-    LONG_POLL_WAIT = "long-poll", 60_000, "ms", "Longest `wait` of a read, in addition to the request timeout.";
+    LONG_POLL_WAIT = "long-poll", 60_000, "ms", "Longest `wait` of a read, in addition to the request timeout. The node answers after 55 s, before a proxy gives up.";
     WATCHES = "watches", 16_384, "watches", "Most concurrent streams and long polls per node (`--max-watches`); 16 per MiB if the memory limit is under 1 GiB.";
     WATCHES_PER_PRINCIPAL = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most streams and long polls of one principal: three quarters of `watches` (`--max-watches-per-principal`).";
     WATCH_VALUE = "watch-value", 64 * 1024, "bytes", "Largest value that a stream carries; larger ones must be fetched separately.";
@@ -91,9 +91,9 @@ limits! {
     PENDING_WRITES = "writes", 4_096, "writes", "Most writes waiting to commit per node.";
     PAGE_SIZE = "page", 1_000, "items", "Most items on a page.";
     DEFAULT_PAGE_SIZE = "page-default", 100, "items", "Default page size.";
-    VIEW_KEYS = "view", 10_000, "keys", "Most keys of an effective view in a format other than JSON; those are not paginated.";
+    VIEW_KEYS = "view", 10_000, "keys", "Most keys of an effective view in one response. Only JSON with metadata is paginated.";
     PROJECTION = "projection", 1024 * 1024, "bytes", "Most bytes of the files in one `ConfigMap` (the Kubernetes limit).";
-    VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values in an effective view in a format other than JSON.";
+    VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values in an effective view that is not paginated.";
     SPRING_NAMES = "spring-names", 32, "names", "Most applications, and most profiles, in one Spring request.";
     REQUESTS_SCANNED = "requests-looked-at", 1_000, "requests",
         "Most publish requests scanned for one page of their list.";

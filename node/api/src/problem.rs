@@ -308,6 +308,12 @@ impl Problem {
     pub fn kind(&self) -> Option<ProblemType> {
         ProblemType::from_uri(&self.type_uri)
     }
+
+    /// Whether a node of any release wrote this problem, and not a proxy.
+    #[cfg(feature = "client")]
+    pub(crate) fn is_from_confman(&self) -> bool {
+        self.type_uri.starts_with(TYPE_PREFIX)
+    }
 }
 
 #[cfg(test)]

@@ -19,7 +19,13 @@ pub use self::document::{ManifestError, ManifestFile};
 use self::document::{is_config_set, metadata, read_file};
 pub use self::helm::render_helm_values;
 use self::overlay::Overlay;
+use crate::export::Values;
 use crate::tree::Value;
+
+/// Returns the values that the `spec` of a `ConfigSet` lists, or says which field is invalid.
+pub fn read_values(spec: &serde_json::Value) -> Result<Values, String> {
+    spec::convert_values(spec).map_err(|(path, reason)| format!("spec.{} {reason}", path.join(".").escape_debug()))
+}
 
 /// Finds the `ConfigSet` in the first of `files`, and applies the others to it in order. Each of those holds
 /// `ConfigSet` patches or is a kustomization.

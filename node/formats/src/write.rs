@@ -1,7 +1,8 @@
-//! Writes keys and values in the flat formats: dotenv, Java properties, and one file per key.
+//! Writes keys and values without their metadata: as dotenv, Java properties, one JSON object, or one file per key.
 
 pub mod dotenv;
 pub mod files;
+pub mod object;
 pub mod properties;
 #[cfg(test)]
 mod readers;

@@ -212,7 +212,8 @@ fn extract_groups(claims: &Map<String, Value>, issuer: &Issuer) -> Result<BTreeS
             name: name.to_owned(),
         })
     };
-    names.into_iter().map(group).collect()
+    // Some providers send an empty name for "no group", which can grant nothing.
+    names.into_iter().filter(|name| *name != "").map(group).collect()
 }
 
 pub(super) fn is_valid_name(text: &str) -> bool {

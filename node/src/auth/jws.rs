@@ -239,7 +239,8 @@ fn parse_public_key(mut value: Value) -> Option<PublicKey> {
 
 /// Decodes a big-endian integer and strips its leading zeros.
 fn decode_unsigned(part: &str) -> Option<Vec<u8>> {
-    let bytes = decode_base64url(part).ok()?;
+    // Some providers pad the numbers of their keys.
+    let bytes = decode_base64url(part.trim_end_matches('=')).ok()?;
     Some(bytes.into_iter().skip_while(|byte| *byte == 0).collect())
 }
 
@@ -288,11 +289,11 @@ mod tests {
     }
 
     #[test]
-    fn leading_zeros_and_malformed_unused_members_are_tolerated() {
+    fn leading_zeros_padding_and_malformed_unused_members_are_tolerated() {
         let signer = Signer::rs256("one");
         let mut jwk = signer.jwk();
         let modulus = decode_base64url(jwk["n"].as_str().expect("text")).expect("base64url");
-        jwk["n"] = json!(URL_SAFE_NO_PAD.encode([vec![0], modulus].concat()));
+        jwk["n"] = json!(URL_SAFE_NO_PAD.encode([vec![0], modulus].concat()) + "=");
         jwk["x5c"] = json!("not a list");
         assert_eq!(verify(&signer.token(&json!({})), &jwk), Ok(()));
     }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::RangedU64ValueParser;
+use clap::builder::{ArgPredicate, RangedU64ValueParser};
 use clap::{Parser, Subcommand};
 use confman_api::limits;
 use confman_core::digest::Digest;
@@ -250,9 +250,26 @@ pub struct DevArgs {
     /// Persistent data directory. Default: a temporary directory.
     #[arg(long, env = "CONFMAN_DATA_DIR")]
     pub data_dir: Option<PathBuf>,
-    /// Port on 127.0.0.1; 0 picks a free port.
-    #[arg(long, default_value_t = 8080)]
+    /// Port on 127.0.0.1; 0 picks a free port, which is the default with a command.
+    #[arg(
+        long,
+        default_value_t = 8080,
+        default_value_if("command", ArgPredicate::IsPresent, "0")
+    )]
     pub port: u16,
+    /// Serve the values of these manifests: a file, a directory, or - for standard input; can be repeated.
+    #[arg(long, value_name = "FILE|DIR", conflicts_with_all = ["data_dir", "samples"])]
+    pub from: Vec<PathBuf>,
+    /// Read --from as files of values, as `kubectl confman import` does, and serve them in this namespace.
+    #[arg(long, value_name = "/PATH", requires = "from", value_parser = NamespacePath::parse)]
+    pub path: Option<NamespacePath>,
+    /// An option of `kubectl confman import`, such as flatten=/; can be repeated.
+    #[arg(long, value_name = "NAME=VALUE", requires = "path")]
+    pub import_option: Vec<String>,
+    /// Run this command once the node is ready, and exit with its code. It gets `CONFMAN_URL`, and an API key in the file
+    /// `CONFMAN_TOKEN_FILE`.
+    #[arg(last = true)]
+    pub command: Vec<String>,
     /// Add sample namespaces, values and a pending request, unless they exist.
     #[arg(long)]
     pub samples: bool,

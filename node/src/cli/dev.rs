@@ -1,6 +1,8 @@
 //! `confman-node dev`: a single node for trying the API, without Kubernetes or TLS. It comes with one API key and two
 //! sample users. Changes need no approval unless a namespace turns it on.
 
+mod command;
+mod load;
 mod persistent_file;
 mod samples;
 mod users;
@@ -23,6 +25,7 @@ use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use openraft::errors::{InitializeError, RaftError};
 use tokio::signal::unix::{SignalKind, signal};
 
+pub(super) use self::command::CommandFailed;
 use self::persistent_file::read_or_create;
 pub use self::users::DevUsers;
 use self::users::{TOKEN_LIFETIME_HOURS, USER_NAMES};
@@ -42,6 +45,7 @@ use crate::tasks::webhooks;
 use crate::telemetry::spans;
 
 const KEY_NAME: &str = "dev";
+const KEY_FILE: &str = "api-key";
 /// How long to wait for the node to become leader. It elects itself immediately; the margin is for busy machines.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -54,29 +58,26 @@ curl -sS -H "X-API-Key: $KEY" $url/audit"#;
 /// Shell commands that walk two users through submitting and approving a change. They use `url`, `ADA` and `BOB`.
 const REVIEW_WALKTHROUGH: &str = include_str!("dev/people.txt").trim_ascii_end();
 
-/// Runs a development node until SIGINT or SIGTERM. Without `--data-dir`, its data is deleted on exit.
+/// Runs a development node until SIGINT or SIGTERM, or until its command ends. Without `--data-dir`, its data is deleted
+/// on exit.
 pub fn run(args: DevArgs) -> anyhow::Result<()> {
-    crate::telemetry::logs::init(args.log.log_format)?;
+    // The output of a command should not drown in the node's.
+    let level = if args.command.is_empty() { "info" } else { "error" };
+    crate::telemetry::logs::init_at(level, args.log.log_format)?;
+    let namespaces = load::read(&args)?;
     let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let dir = args.data_dir.unwrap_or_else(|| temporary.path().to_owned());
-    let (webhooks, forge_secrets_dir) = (args.webhooks.into_options(true), args.forge_secrets_dir);
+    let dir = args.data_dir.clone().unwrap_or_else(|| temporary.path().to_owned());
     crate::cli::run::raise_file_limit();
-    crate::cli::run::block_on(serve(&dir, args.port, args.samples, webhooks, forge_secrets_dir))
+    crate::cli::run::block_on(serve(&dir, args, &namespaces))
 }
 
-async fn serve(
-    dir: &Path,
-    port: u16,
-    with_samples: bool,
-    webhooks: webhooks::Options,
-    forge_secrets_dir: Option<PathBuf>,
-) -> anyhow::Result<()> {
+async fn serve(dir: &Path, args: DevArgs, namespaces: &load::Namespaces) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let exporter = spans::start("dev").context("spans cannot be exported")?;
-    let key = load_or_create_api_key(dir, "api-key")?;
+    let key = load_or_create_api_key(dir, KEY_FILE)?;
     let mut reader_keys = Vec::new();
-    if with_samples {
+    if args.samples {
         for name in samples::READER_NAMES {
             let text = load_or_create_api_key(dir, &format!("api-key-{name}"))?;
             reader_keys.push((name.to_owned(), text));
@@ -84,28 +85,45 @@ async fn serve(
     }
     let mut keys = vec![(KEY_NAME.to_owned(), key.clone())];
     keys.extend_from_slice(&reader_keys);
-    let node = start_with_forges(dir, port, keys, webhooks, forge_secrets_dir).await?;
-    let users = DevUsers::load(dir)?;
-    let samples = if with_samples {
-        let url = format!("http://{}", node.addresses().http);
+    let webhooks = args.webhooks.into_options(true);
+    let node = start_with_forges(dir, args.port, keys, webhooks, args.forge_secrets_dir).await?;
+
+    let (url, users) = (format!("http://{}", node.addresses().http), DevUsers::load(dir)?);
+    load::publish(&url, &key, namespaces).await?;
+    let next_steps = if args.samples {
         let added = samples::add_if_missing(&url, &users).await;
         added.context("cannot add the sample data")?;
-        Some(samples::shell_setup(&url, &reader_keys))
+        samples::shell_setup(&url, &reader_keys)
+    } else if let Some(path) = namespaces.keys().next_back() {
+        format!(
+            r#"curl -sS --oauth2-bearer "$KEY" "$url/effective{}?plain=true""#,
+            path.as_str().trim_end_matches('/')
+        )
     } else {
-        None
+        format!("{DIRECT_WRITE_EXAMPLE}\n{REVIEW_WALKTHROUGH}")
     };
-    if let Err(error) = print_welcome(&node, dir, &key, &users, samples.as_deref()) {
+    if args.command.is_empty()
+        && let Err(error) = print_welcome(&node, dir, &key, &users, &next_steps)
+    {
         // `dev | head -1` closes the pipe; keep serving anyway.
         tracing::warn!(%error, "the welcome cannot be written");
     }
-    tokio::select! {
-        _ = terminate.recv() => {}
-        _ = interrupt.recv() => {}
+
+    let key_file = dir.join(KEY_FILE);
+    // An interrupted test run has not passed.
+    let stopped_by = |signal: u8| match args.command.first() {
+        Some(_) => Err(CommandFailed { code: 128 + signal }.into()),
+        None => Ok(()),
+    };
+    let result = tokio::select! {
+        _ = terminate.recv() => stopped_by(15),
+        _ = interrupt.recv() => stopped_by(2),
+        result = command::run(&args.command, &url, &key_file) => result,
         reason = node.wait_for_failure() => anyhow::bail!(reason),
-    }
+    };
     node.stop().await;
     tokio::task::spawn_blocking(|| exporter.stop()).await?;
-    Ok(())
+    result
 }
 
 /// Starts a single node on the loopback interface and bootstraps it.
@@ -239,7 +257,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
     result.verdict.map(drop).map_err(anyhow::Error::from)
 }
 
-fn print_welcome(node: &Node, dir: &Path, key: &str, users: &DevUsers, samples: Option<&str>) -> std::io::Result<()> {
+fn print_welcome(node: &Node, dir: &Path, key: &str, users: &DevUsers, next_steps: &str) -> std::io::Result<()> {
     let url = format!("http://{}", node.addresses().http);
     let mut out = std::io::stdout().lock();
     writeln!(
@@ -261,10 +279,6 @@ fn print_welcome(node: &Node, dir: &Path, key: &str, users: &DevUsers, samples: 
             users.issue_token(name)
         )?;
     }
-    match samples {
-        Some(commands) => writeln!(out, "{commands}")?,
-        None => writeln!(out, "{DIRECT_WRITE_EXAMPLE}\n{REVIEW_WALKTHROUGH}")?,
-    }
-    writeln!(out, "\nCtrl-C stops it.")?;
+    writeln!(out, "{next_steps}\n\nCtrl-C stops it.")?;
     out.flush()
 }

@@ -150,6 +150,9 @@ pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
     let Err(error) = result else {
         return ExitCode::SUCCESS;
     };
+    if let Some(failed) = error.downcast_ref::<super::dev::CommandFailed>() {
+        return ExitCode::from(failed.code);
+    }
     // Print to stderr, because logging may not be initialised yet. At worst, the error is reported twice.
     eprintln!("confman-node: {error:#}");
     if error.is::<FatalError>() {

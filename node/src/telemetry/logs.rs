@@ -37,7 +37,13 @@ pub enum LogFormat {
 /// # Errors
 /// Fails if `CONFMAN_LOG` is not a valid filter.
 pub fn init(format: Option<LogFormat>) -> anyhow::Result<()> {
-    let filter = parse_filter(&std::env::var(FILTER_ENV_VAR).unwrap_or_default())?;
+    init_at("info", format)
+}
+
+/// Like [`init`], with the level that applies unless the environment sets one.
+pub(crate) fn init_at(default_level: &str, format: Option<LogFormat>) -> anyhow::Result<()> {
+    let directives = std::env::var(FILTER_ENV_VAR).ok().filter(|text| !text.is_empty());
+    let filter = parse_filter(directives.as_deref().unwrap_or(default_level))?;
     let terminal = std::io::stderr().is_terminal();
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)

@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod connections;
+mod dev_from;
 pub(crate) mod dev_mode;
 mod hostile;
 mod listing_formats;

@@ -117,7 +117,9 @@ async fn default_cluster_offers_tls_and_its_ca_follows_rotation() {
 
     world.declare_payments(json!({})).await;
     let object = json!(world.api::<ConfigNamespace>().must_get("payments").await);
-    let expected = json!({"url": status.tls_endpoint, "caConfigMap": CA_COPY});
+    let path = object["spec"]["path"].as_str().expect("a path");
+    let values_url = format!("https://{host}:8443/api/v1/effective{path}?plain=true");
+    let expected = json!({"url": status.tls_endpoint, "valuesUrl": values_url, "caConfigMap": CA_COPY});
     assert_eq!(object["status"]["connection"], expected);
     let maps = world.api::<ConfigMap>();
     let copy = json!(maps.must_get(CA_COPY).await);

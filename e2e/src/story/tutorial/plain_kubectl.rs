@@ -12,7 +12,10 @@ pub(super) fn follow_readme(demo: &mut DemoContext<'_>) -> anyhow::Result<String
         page::run_section(demo, ("README.md", heading))?;
     }
     let read = demo.run_as_admin(&["-n", "default", "logs", "checkout"])?;
-    anyhow::ensure!(read.trim() == "1000", "the pod read {read:?}");
+    anyhow::ensure!(
+        read.split_whitespace().eq(["{", "\"rate-limit\":", "1000", "}"]),
+        "the pod read {read:?}"
+    );
     Ok("a pod read the approved value".to_owned())
 }
 

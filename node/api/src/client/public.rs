@@ -21,7 +21,8 @@ use crate::reading::Consistency;
 /// Connection settings of a [`Client`].
 #[derive(Clone)]
 pub struct ClientOptions {
-    /// Base URLs of one or more nodes or of the client Service, such as `http://host:8080` or `https://…`.
+    /// Base URLs of one or more nodes or of the client Service, such as `http://host:8080`. A path is
+    /// kept, for a proxy that serves the nodes below one.
     pub endpoints: Vec<String>,
     /// The credential to send with every request.
     pub credential: Credential,
@@ -228,12 +229,14 @@ impl Client {
             .map(GovernedResult::InForce)
     }
 
-    /// Adds the client's credential to `request`.
+    /// Adds the client's credential to `request`, without the final newline that one from a file often has.
     pub(super) fn authenticate(&self, mut request: ClientRequest) -> ClientRequest {
         match &self.credential {
             Credential::Anonymous => {}
-            Credential::ApiKey(key) => request.headers.push(("x-api-key", key.clone())),
-            Credential::Token(token) => request.headers.push(("authorization", format!("Bearer {token}"))),
+            Credential::ApiKey(key) => request.headers.push(("x-api-key", key.trim().to_owned())),
+            Credential::Token(token) => request
+                .headers
+                .push(("authorization", format!("Bearer {}", token.trim()))),
             Credential::Kubernetes(session) => request.session = Some(session.clone()),
         }
         request

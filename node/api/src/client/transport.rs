@@ -215,10 +215,13 @@ impl Transport {
     }
 
     async fn send_to(&self, endpoint: &Url, request: &ClientRequest) -> Result<Response, ClientError> {
+        // A proxy removes the endpoint's path, so the node sees `url`, and a login signs that.
         let url = endpoint
             .join(&request.path)
             .map_err(|error| ClientError::Unreachable(format!("{}: {error}", request.path)))?;
-        let mut builder = self.http.request(request.method.clone(), url.clone());
+        let mut outer_url = url.clone();
+        outer_url.set_path(&format!("{}{}", base_path(endpoint), url.path()));
+        let mut builder = self.http.request(request.method.clone(), outer_url);
         if let Some(session) = &request.session {
             let token = session.sign_token(request.signed_head(&url), request.body.as_deref().unwrap_or_default());
             builder = builder.bearer_auth(Box::pin(token).await?);
@@ -229,6 +232,10 @@ impl Transport {
             TimeoutMode::Stream => {}
         }
         for (name, value) in &request.headers {
+            if matches!(*name, "authorization" | "x-api-key") && value.contains(char::is_control) {
+                let detail = "the API key or token has a line break or a control character in it; copy it again";
+                return Err(ClientError::Unreachable(detail.to_owned()));
+            }
             builder = builder.header(*name, value);
         }
         if self.wants_live_values {
@@ -247,6 +254,10 @@ impl Transport {
             },
         };
         match result {
+            // The API never answers with a page, but a sign-in form or another site does.
+            Ok(response) if response.status().is_success() && is_page(&response) => {
+                Err(lost_response_error(request.kind, describe_foreign(&response)))
+            }
             Ok(response) if response.status().is_success() || response.status() == StatusCode::NOT_MODIFIED => {
                 Ok(response)
             }
@@ -324,6 +335,14 @@ fn parse_endpoint(endpoint: &str) -> Result<Url, BuildError> {
     }
 }
 
+/// Returns the path below which `endpoint` serves a node. A URL that was copied from the API or the console names the
+/// same node.
+fn base_path(endpoint: &Url) -> &str {
+    let path = endpoint.path().trim_end_matches('/');
+    let own_parts = ["/api/v1", "/ui"];
+    own_parts.iter().find_map(|own| path.strip_suffix(own)).unwrap_or(path)
+}
+
 /// Returns `true` if another endpoint may succeed: this one is unreachable, leaderless, overloaded, rate-limited or
 /// stale.
 fn should_fail_over(error: &ClientError) -> bool {
@@ -369,18 +388,11 @@ async fn parse_problem(mut response: Response) -> Option<Problem> {
 
 /// Converts an error response to a `ClientError`.
 async fn response_to_error(response: Response, kind: RequestKind) -> ClientError {
-    let status = response.status();
-    let problem = parse_problem(response).await;
-    let problem = problem.unwrap_or_else(|| problem_from_status(status));
-    // Only a node knows that a write was not applied. A proxy may report a lost response with any server error: Envoy,
-    // for one, uses 503.
-    let may_be_lost = match kind {
-        RequestKind::Read => matches!(status.as_u16(), 502 | 504),
-        RequestKind::Write => status.is_server_error(),
+    let (status, foreign) = (response.status(), describe_foreign(&response));
+    let problem = match parse_problem(response).await {
+        Some(problem) if problem.is_from_confman() => problem,
+        Some(_) | None => return foreign_error(status, foreign, kind),
     };
-    if may_be_lost && problem.kind().is_none() {
-        return lost_response_error(kind, format!("a gateway answered {status}: {}", problem.detail));
-    }
     if problem.kind() == Some(ProblemType::OutcomeUnknown) {
         return lost_response_error(kind, problem.detail);
     }
@@ -390,13 +402,45 @@ async fn response_to_error(response: Response, kind: RequestKind) -> ClientError
     }
 }
 
-fn problem_from_status(status: StatusCode) -> Problem {
-    Problem {
+fn is_page(response: &Response) -> bool {
+    let media_type = response.headers().get(reqwest::header::CONTENT_TYPE);
+    media_type.is_some_and(|media_type| media_type.as_bytes().starts_with(b"text/html"))
+}
+
+/// Names the sender and the status of a response that is not a node's.
+fn describe_foreign(response: &Response) -> String {
+    let server = response.headers().get(reqwest::header::SERVER);
+    let server = server.and_then(|server| server.to_str().ok());
+    let server = server.map(|server| format!(" ({server:.40})")).unwrap_or_default();
+    let (origin, status) = (response.url().origin().ascii_serialization(), response.status());
+    let advice = if status == StatusCode::PAYLOAD_TOO_LARGE {
+        "raise its limit for request bodies"
+    } else {
+        "check the URL and the proxy"
+    };
+    format!("a proxy or another server at {origin}{server} answered {status}, not Confman; {advice}")
+}
+
+fn foreign_error(status: StatusCode, description: String, kind: RequestKind) -> ClientError {
+    // Only a node knows that a write was not applied. A proxy may report a lost response with any server error: Envoy,
+    // for one, uses 503.
+    let may_be_lost = match kind {
+        RequestKind::Read => matches!(status.as_u16(), 502 | 504),
+        RequestKind::Write => status.is_server_error(),
+    };
+    if may_be_lost {
+        return lost_response_error(kind, description);
+    }
+    // Callers take these statuses for facts about a key, a role or a node's release.
+    if status.is_redirection() || matches!(status.as_u16(), 400 | 403 | 404) {
+        return ClientError::Unreachable(description);
+    }
+    ClientError::Problem(Box::new(Problem {
         type_uri: "about:blank".to_owned(),
         title: status.canonical_reason().unwrap_or("unknown status").to_owned(),
         status: status.as_u16(),
-        ..Problem::new(ProblemType::Internal, "the response is not a Confman problem document")
-    }
+        ..Problem::new(ProblemType::Internal, description)
+    }))
 }
 
 #[cfg(test)]
@@ -460,6 +504,24 @@ mod tests {
                     "{status} {body}: {error:?}"
                 );
             }
+        }
+    }
+
+    #[tokio::test]
+    async fn foreign_404_is_no_missing_key() {
+        let foreign = r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"no route"}"#;
+        for body in ["<h1>Not Found</h1>", foreign] {
+            let error = error_for(&ClientRequest::read("/"), 404, body).await;
+            assert!(!error.is_not_found(), "{error:?}");
+            assert!(error.to_string().contains("404 Not Found, not Confman"), "{error}");
+        }
+    }
+
+    #[test]
+    fn base_path_leaves_out_the_nodes_own_paths() {
+        for (path, base) in [("", ""), ("/confman/", "/confman"), ("/api/v1", ""), ("/a/ui/", "/a")] {
+            let endpoint = parse_endpoint(&format!("http://localhost{path}")).expect("a URL");
+            assert_eq!(base_path(&endpoint), base);
         }
     }
 

@@ -1,7 +1,8 @@
 //! Builds the `responses` section of each route in the `OpenAPI` document.
 
+use utoipa::openapi::schema::AnyOfBuilder;
 use utoipa::openapi::{
-    ContentBuilder, HeaderBuilder, ObjectBuilder, Response, ResponseBuilder, ResponsesBuilder, Type,
+    ContentBuilder, HeaderBuilder, ObjectBuilder, Ref, Response, ResponseBuilder, ResponsesBuilder, Schema, Type,
 };
 
 use crate::routes::operation::Success;
@@ -91,12 +92,15 @@ fn value_or_page_response() -> Response {
 
 /// The response under `/effective`: all values of a namespace, or one.
 fn view_or_value_response() -> Response {
+    let plain = ObjectBuilder::new().description(Some("with `plain=true`, a member for each key"));
+    let json = AnyOfBuilder::new()
+        .item(Ref::from_schema_name("EffectivePage"))
+        .item(Ref::from_schema_name("EffectiveValueView"))
+        .item(plain);
+    let json = ContentBuilder::new().schema(Some(Schema::AnyOf(json.build())));
     ResponseBuilder::new()
-        .description("a page of values with their origins, all values as a text file, or one value")
-        .content(
-            "application/json",
-            one_of_content(&["EffectivePage", "EffectiveValueView"]),
-        )
+        .description("a page of values with their origins, all values as an object or a text file, or one value")
+        .content("application/json", json.build())
         .content("application/yaml", any_content())
         .content("text/x-dotenv", text_content())
         .content("text/x-java-properties", text_content())

@@ -129,6 +129,10 @@ pub(super) const READ_VIEW_PARAMS: &[Parameter] = &[
     LIMIT,
     CURSOR,
     parameter(
+        "plain",
+        "true: the whole view as one JSON or YAML object of keys and values, with nested keys nested",
+    ),
+    parameter(
         "permanent",
         "true: the published values without temporary changes, to prepare an edit",
     ),

@@ -9,6 +9,7 @@ use confman_core::value::{ConfigValue, ValueError};
 use serde_json::{Value as Json, json};
 
 use super::document::{Location, ManifestError, Source, find, members, text_member};
+use crate::export::Values;
 use crate::limits;
 use crate::message::excerpt;
 use crate::tree::{Node, Value};
@@ -125,17 +126,8 @@ impl<'a> Spec<'a> {
         if !self.document["spec"].is_object() {
             return Err(self.start.error("the ConfigSet has no spec"));
         }
-        let mut values = BTreeMap::new();
-        for field in ["values", "jsonValues", "secretRefs", "binaryValues"] {
-            for (key, value) in self.field(field, "a mapping", Json::as_object)?.into_iter().flatten() {
-                let error = |reason| self.error(&[field, key], reason);
-                let key = ConfigKey::parse_typed(key).map_err(|_| error("is not a valid key"))?;
-                let digest = convert_value(field, value).map_err(error)?.digest();
-                if values.insert(key, digest).is_some() {
-                    return Err(error("is listed twice; remove one"));
-                }
-            }
-        }
+        let values = convert_values(&self.document["spec"]).map_err(|(path, reason)| self.error(&path, reason))?;
+        let values = values.into_iter().map(|(key, value)| (key, value.digest())).collect();
         let flag = |name| Ok(self.field(name, "true or false", Json::as_bool)?.unwrap_or_default());
         let period = |value: &Json| Period::parse(value.as_str()?).ok();
         let time = |value: &Json| Timestamp::parse(value.as_str()?).ok();
@@ -197,6 +189,26 @@ fn merge(source: Source<'_>, base: Json, patch: &Node) -> Result<Option<Json>, M
         }
     }
     Ok(Some(merged.into()))
+}
+
+/// Converts the values that `spec` lists. The error has the path of a field, and what is wrong with it.
+pub(super) fn convert_values(spec: &Json) -> Result<Values, (Vec<&str>, &'static str)> {
+    let mut values = Values::new();
+    for field in ["values", "jsonValues", "secretRefs", "binaryValues"] {
+        // The API server drops a field that is null.
+        if !spec[field].is_null() && !spec[field].is_object() {
+            return Err((vec![field], "must be a mapping"));
+        }
+        for (name, value) in spec[field].as_object().into_iter().flatten() {
+            let error = |reason| (vec![field, name.as_str()], reason);
+            let key = ConfigKey::parse_typed(name).map_err(|_| error("is not a valid key"))?;
+            let value = convert_value(field, value).map_err(error)?;
+            if values.insert(key, value).is_some() {
+                return Err(error("is listed twice; remove one"));
+            }
+        }
+    }
+    Ok(values)
 }
 
 /// Converts an entry of the map `field`, as admission does.

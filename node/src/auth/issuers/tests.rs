@@ -262,6 +262,7 @@ async fn invalid_tokens_are_rejected_with_specific_reason() {
         ("nbf within the skew", with("nbf", json!(seconds + 50))),
         ("one of several audiences", with("aud", json!(["x", "confman"]))),
         ("no groups", without("groups")),
+        ("an empty group", with("groups", json!(["", "team-a"]))),
     ] {
         assert!(log_in(&trusted, &token).await.is_ok(), "{case}");
     }

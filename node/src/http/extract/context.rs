@@ -27,6 +27,9 @@ use crate::raft::read::ReadError;
 use crate::shares::Share;
 use crate::telemetry::trace::Trace;
 
+/// Every long poll ends by then, because nginx and most load balancers give up on a silent request after 60 seconds.
+pub(in crate::http) const LONGEST_WAIT: Duration = Duration::from_secs(55);
+
 /// Who sent a request.
 #[derive(Clone, Debug)]
 pub enum Caller {
@@ -180,7 +183,7 @@ impl RequestContext {
                 bad_parameter("wait", "must be from 1ms to the limit").limit(limits::LONG_POLL_WAIT.format_value())
             );
         }
-        Ok(wait)
+        Ok(wait.map(|wait| wait.min(LONGEST_WAIT)))
     }
 
     /// Parses a duration parameter such as `500ms` or `5s`.

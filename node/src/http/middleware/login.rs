@@ -50,7 +50,9 @@ async fn authenticate(authenticator: &Authenticator, route: &Route, head: &Parts
     };
     match authenticator.log_in(&credential, RemoteAddress::from_head(head)).await {
         Ok(caller) => Ok(Caller::Known(caller, credential)),
-        Err(error @ LoginError::Key(_)) if head.headers.contains_key(AUTHORIZATION) => {
+        Err(error @ LoginError::Key(_))
+            if head.headers.contains_key(AUTHORIZATION) && !head.headers.contains_key(API_KEY_HEADER) =>
+        {
             Err(login_problem(&error).field(BEARER_FIELD))
         }
         Err(error) => Err(login_problem(&error)),
@@ -61,15 +63,21 @@ async fn authenticate(authenticator: &Authenticator, route: &Route, head: &Parts
 fn extract_credential(head: &Parts, route: &Route) -> Result<Option<Credential>, Problem> {
     let key = single_header(&head.headers, &API_KEY_HEADER, API_KEY_FIELD)?
         .map(|value| Credential::ApiKey(header_text(value).into()));
-    let bearer = single_header(&head.headers, &AUTHORIZATION, BEARER_FIELD)?;
-    let bearer = bearer
-        .map(|value| parse_authorization(value, route.protocol()))
-        .transpose()?;
     let certificates = head.extensions.get::<PeerCertificates>();
     let certificate = certificates.map(|PeerCertificates(chain)| Credential::ClientCertificate(Arc::clone(chain)));
-    let mut all = [key, bearer, consul_token(head, route)?, certificate]
-        .into_iter()
-        .flatten();
+    let others = [key, consul_token(head, route)?, certificate];
+
+    // Basic authentication is a proxy's, except that Spring's clients carry an API key in it.
+    let has_other = others.iter().any(Option::is_some);
+    let is_for_proxy = |value: &&HeaderValue| {
+        has_other && route.protocol() != Protocol::Spring && strip_scheme(value, "basic").is_some()
+    };
+    let bearer = single_header(&head.headers, &AUTHORIZATION, BEARER_FIELD)?
+        .filter(|value| !is_for_proxy(value))
+        .map(|value| parse_authorization(value, route.protocol()))
+        .transpose()?;
+
+    let mut all = others.into_iter().flatten().chain(bearer);
     let credential = all.next();
     if all.next().is_some() {
         let detail = "the request carries more than one of an API key, a bearer token and a client certificate; \
@@ -91,14 +99,11 @@ fn parse_authorization(value: &HeaderValue, protocol: Protocol) -> Result<Creden
     {
         return Ok(Credential::ApiKey(connection_string_id(parameters)?.into()));
     }
-    let token = bearer_token(value)?;
-    Ok(match protocol {
-        Protocol::Http | Protocol::Spring | Protocol::Unknown => Credential::Bearer(token.into()),
-        Protocol::Consul | Protocol::Azure => api_key_or_token(token),
-    })
+    bearer_token(value).map(api_key_or_token)
 }
 
 fn api_key_or_token(text: &str) -> Credential {
+    let text = text.trim();
     if is_well_formed(text) {
         Credential::ApiKey(text.into())
     } else {
@@ -171,7 +176,7 @@ fn basic_password(encoded: &str) -> Result<String, Problem> {
 
 fn bearer_token(value: &HeaderValue) -> Result<&str, Problem> {
     strip_scheme(value, "bearer").ok_or_else(|| {
-        let detail = "the header Authorization must be Bearer and a token";
+        let detail = "the header Authorization must be Bearer and a token or an API key";
         Problem::new(ProblemType::Unauthorized, detail).field(BEARER_FIELD)
     })
 }

@@ -54,7 +54,7 @@ fn select_media_type<T: Copy, const N: usize>(
 ) -> Result<T, Problem> {
     let lines = headers.get_all(ACCEPT).iter().map(|line| line.to_str().unwrap_or(""));
     let accept = lines.collect::<Vec<_>>().join(",");
-    if !headers.contains_key(ACCEPT) || accept == "*/*" {
+    if matches!(accept.as_str(), "" | "*/*") {
         return Ok(candidates[0]);
     }
     // Fast path: most clients name exactly one media type.
@@ -105,7 +105,7 @@ fn accept_quality(accept: &str, media_type: &str) -> u32 {
             .is_some_and(|prefix| prefix.eq_ignore_ascii_case(group))
         {
             2
-        } else if name == "*/*" {
+        } else if matches!(name, "*/*" | "*") {
             1
         } else {
             continue;
@@ -128,7 +128,8 @@ fn parse_thousandths(text: &str) -> u32 {
     let digits: String = fraction.chars().chain("000".chars()).take(3).collect();
     match (whole, digits.parse::<u32>()) {
         ("1", Ok(_)) => 1000,
-        ("0", Ok(fraction)) => fraction,
+        // Java 8 writes `q=.2`.
+        ("0" | "", Ok(fraction)) => fraction,
         _ => 0,
     }
 }
@@ -224,7 +225,8 @@ mod tests {
             ("image/png, image/*", None),
             ("image/png", None),
             ("application/json;q=0, text/plain;q=0, application/*;q=0", None),
-            ("", None),
+            ("", Some(Json)),
+            ("text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2", Some(Json)),
         ] {
             assert_eq!(select_representation(&accepting(accept)).ok(), expected, "{accept}");
         }

@@ -12,7 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::RouteId;
-use confman_api::{limits, target};
+use confman_api::target;
 use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
 use confman_core::setting_name::{FOLDER_SEPARATOR, parse_folder};
@@ -30,7 +30,7 @@ use self::handover::Handover;
 use super::adapter::{self, NamePattern, WHOLE_VIEW};
 use super::view_index::current_index;
 use super::watch::acquire_permit;
-use crate::http::extract::context::{RequestContext, bad_parameter};
+use crate::http::extract::context::{LONGEST_WAIT, RequestContext, bad_parameter};
 use crate::http::first_read;
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
@@ -336,10 +336,9 @@ impl BlockingQuery {
         let parameter = |name| ctx.parameter(name).filter(|text| !matches!(*text, "" | "0" | "-1"));
         let wait = parameter("wait").map(str::parse::<jiff::SignedDuration>).transpose();
         let wait = wait.map_err(|_| bad_parameter("wait", "must be a duration such as 30s or 5m"))?;
-        let longest = limits::LONG_POLL_WAIT.duration();
         let wait = wait
             .filter(jiff::SignedDuration::is_positive)
-            .map_or(longest, |wait| wait.unsigned_abs().min(longest));
+            .map_or(LONGEST_WAIT, |wait| wait.unsigned_abs().min(LONGEST_WAIT));
         let index = parameter("index").map(str::parse).transpose();
         let index = index.map_err(|_| bad_parameter("index", "must be the X-Consul-Index of the last response"))?;
         Ok(index.map(|index| Self { index, wait }))

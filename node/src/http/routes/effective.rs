@@ -1,7 +1,7 @@
 //! Serves a namespace's effective view: its own values on top of those it inherits. Read access to the namespace covers
 //! the inherited values too. Rendered views are shared through the `ViewCache`, unless they have a preview or failures.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -17,13 +17,13 @@ use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_formats::write::dotenv::{self, Dialect};
-use confman_formats::write::{Layout, properties};
+use confman_formats::write::{Layout, object, properties};
 use confman_schema::SchemaSet;
 use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::header::{IF_NONE_MATCH, VARY};
 use http::{HeaderValue, Response};
 
-use super::collisions::sort_oldest_first;
+use super::collisions::{sort_oldest_first, sort_oldest_first_by};
 use super::config::value_response;
 use super::failures;
 use super::preview::{self, Preview};
@@ -141,7 +141,8 @@ async fn read_value(
         }
         return Err(not_found());
     };
-    reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial", failures::PARAMETER])?;
+    let for_views = ["limit", "cursor", "dialect", "partial", "plain", failures::PARAMETER];
+    reject_namespace_parameters(ctx, &for_views)?;
     let is_secret = version.is_secret();
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
@@ -177,7 +178,11 @@ async fn read_value(
 /// Parses `secrets=masked`. Only a format with metadata can tell a masked value from a real one.
 fn masks_secrets(ctx: &RequestContext, has_metadata: bool) -> Result<bool, Problem> {
     if !has_metadata {
-        reject_parameters(ctx, &["secrets", failures::PARAMETER], "is for JSON and YAML")?;
+        reject_parameters(
+            ctx,
+            &["secrets", failures::PARAMETER],
+            "is for JSON and YAML with metadata",
+        )?;
     }
     ctx.masks_secrets()
 }
@@ -196,6 +201,8 @@ struct ViewFormat {
     dialect: Dialect,
     /// Whether to omit keys that dotenv cannot represent, instead of failing.
     is_partial: bool,
+    /// Whether JSON and YAML are one object of keys and values, instead of a list with metadata.
+    is_plain: bool,
     masks_secrets: bool,
 }
 
@@ -206,28 +213,43 @@ impl ViewFormat {
         }
         let dialect = ctx.parameter("dialect").map(str::parse).transpose();
         let dialect = dialect.map_err(|_| bad_parameter("dialect", "must be sh, docker or node"))?;
-        Ok(Self {
+        let mut format = Self {
             representation,
             dialect: dialect.unwrap_or_default(),
             is_partial: ctx.bool_parameter("partial")?,
-            masks_secrets: masks_secrets(
-                ctx,
-                matches!(representation, ViewRepresentation::Json | ViewRepresentation::Yaml),
-            )?,
-        })
+            is_plain: ctx.bool_parameter("plain")?,
+            masks_secrets: false,
+        };
+        format.masks_secrets = masks_secrets(ctx, format.has_metadata())?;
+        Ok(format)
     }
 
-    /// Returns the text that identifies this format in a view's cache key.
+    fn has_metadata(self) -> bool {
+        !self.is_plain && self.is_document()
+    }
+
+    fn is_document(self) -> bool {
+        matches!(self.representation, ViewRepresentation::Json | ViewRepresentation::Yaml)
+    }
+
+    fn is_paged(self) -> bool {
+        !self.is_plain && self.representation == ViewRepresentation::Json
+    }
+
+    /// Returns the text that identifies this format in a view's cache key and `ETag`.
     fn cache_key_part(self) -> String {
-        let media_type = self.representation.media_type();
+        let (media_type, plain) = (
+            self.representation.media_type(),
+            if self.is_plain { " plain" } else { "" },
+        );
         format!(
-            "{media_type} {} {} {}",
+            "{media_type} {} {} {}{plain}",
             self.dialect, self.is_partial, self.masks_secrets
         )
     }
 }
 
-/// Responds with one page of the view as JSON, or with the whole view in another format.
+/// Responds with one page of the view as JSON with metadata, or with the whole view in another format.
 async fn read_view(
     app: &App,
     ctx: &RequestContext,
@@ -237,13 +259,13 @@ async fn read_view(
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     let representation = negotiate::select_view_representation(ctx.headers())?;
-    let (limit, bytes) = match representation {
-        ViewRepresentation::Json => (ctx.page_limit()?, PageBudget::DEFAULT_BYTES),
-        ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => {
-            let reason = "is for JSON; other formats are not paginated";
-            reject_parameters(ctx, &["limit", "cursor"], reason)?;
-            (limits::VIEW_KEYS.value, limits::VIEW_BYTES.value)
-        }
+    let format = ViewFormat::from_query(ctx, representation)?;
+    let (limit, bytes) = if format.is_paged() {
+        (ctx.page_limit()?, PageBudget::DEFAULT_BYTES)
+    } else {
+        let reason = "is for JSON with metadata; other formats are not paginated";
+        reject_parameters(ctx, &["limit", "cursor"], reason)?;
+        (limits::VIEW_KEYS.value, limits::VIEW_BYTES.value)
     };
     let (after, first_page_index) = parse_cursor(ctx)?;
     let caller = ctx.authenticated()?;
@@ -256,7 +278,7 @@ async fn read_view(
         served: served.clone(),
         preview,
         failures_for,
-        format: ViewFormat::from_query(ctx, representation)?,
+        format,
         after,
         budget: PageBudget { items: limit, bytes },
     };
@@ -264,7 +286,8 @@ async fn read_view(
     // Read the revision before the values. A cache key that is older than its values soon falls out of use, but one
     // that is newer than its values would hide a change.
     let key = ViewKey {
-        cursor_inputs: (representation == ViewRepresentation::Json)
+        cursor_inputs: format
+            .is_paged()
             .then(|| (cursor::query_fingerprint(ctx), state.cluster_version())),
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
         ..app.view_key(view_inputs(app, &query)?, &[namespace]).await
@@ -335,9 +358,10 @@ async fn load_and_render(
     let (view_format, limit) = (query.format, query.budget.items);
     let schemas = app.deprecation_schemas(&query.namespace).await;
     // Only a paged view needs its change index, but that must be read before the values.
-    let changed = match view_format.representation {
-        ViewRepresentation::Json => query.served.adjust(current_index(app, &query.namespace).await?).changed,
-        ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => 0,
+    let changed = if view_format.is_paged() {
+        query.served.adjust(current_index(app, &query.namespace).await?).changed
+    } else {
+        0
     };
     let loaded = app.read_values(move |gate| {
         let page = if let Some(preview) = &query.preview {
@@ -360,8 +384,9 @@ async fn load_and_render(
     let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
     let suffix = cursor::index_suffix(app.reader.state(), changed);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
-    if next_cursor.is_some() && view_format.representation != ViewRepresentation::Json {
-        return Err(view_too_large("JSON is paginated").field("Accept"));
+    if next_cursor.is_some() && !view_format.is_paged() {
+        let field = if view_format.is_plain { "plain" } else { "Accept" };
+        return Err(view_too_large("JSON is paginated, unless it is plain").field(field));
     }
     let secrets = app.validator().secrets().clone();
     let rendered = run_blocking(move || {
@@ -399,10 +424,7 @@ fn masked_tag_input(
     next_cursor: Option<&str>,
     format: ViewFormat,
 ) -> String {
-    let has_metadata = matches!(
-        format.representation,
-        ViewRepresentation::Json | ViewRepresentation::Yaml
-    );
+    let has_metadata = format.has_metadata();
     let items = versions.iter().map(|version| {
         let (key, digest) = (&version.key, version.digest.filter(|_| !version.is_secret()));
         let origin = (has_metadata || digest.is_none()).then_some((&version.namespace, version.position.index));
@@ -460,6 +482,10 @@ fn read_versions(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Vers
     })?;
     if query.format.is_partial {
         sort_oldest_first(view, &layers, Layout::Dotenv(query.format.dialect), &mut versions)?;
+    } else if query.format.is_plain && query.format.is_document() {
+        let keys: BTreeSet<_> = versions.iter().map(|version| version.key.to_string()).collect();
+        let contested_name = |key: &ConfigKey| Some(object::outermost_key(key, |it| keys.contains(it)).to_owned());
+        sort_oldest_first_by(view, &layers, &mut versions, contested_name)?;
     }
     Ok((versions, next))
 }
@@ -489,6 +515,8 @@ fn render_view(
             .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
     };
     match view_format.representation {
+        ViewRepresentation::Json if view_format.is_plain => Ok(object::render_nested(values()).into_bytes()),
+        ViewRepresentation::Yaml if view_format.is_plain => reply::to_yaml(object::render_nested(values()).as_bytes()),
         ViewRepresentation::Json => document(),
         ViewRepresentation::Yaml => page_to_yaml(&document()?),
         ViewRepresentation::Dotenv => {

@@ -25,7 +25,7 @@ use confman_core::principal::Principal;
 use confman_core::reviewers::describe_awaited_admins;
 use confman_core::value::ValueType;
 use confman_core::webhook::TargetState;
-use confman_formats::write::{Entry, Layout, RenderError, dotenv, files, properties, to_flat_text};
+use confman_formats::write::{Entry, Layout, RenderError, dotenv, files, object, properties, to_flat_text};
 use confman_schema::SchemaSet;
 use confman_store::{PageBudget, ReadError, StateReader};
 use http::Response;
@@ -331,10 +331,10 @@ fn render_projection(
             data.insert("config.properties".to_owned(), properties::render(values()));
         }
         None if format == ProjectionFormat::Yaml => {
-            let text = reply::to_yaml(render_json_object(values()).as_bytes())?;
+            let text = reply::to_yaml(object::render_flat(values()).as_bytes())?;
             data.insert("config.yaml".to_owned(), String::from_utf8_lossy(&text).into_owned());
         }
-        None => drop(data.insert("config.json".to_owned(), render_json_object(values()))),
+        None => drop(data.insert("config.json".to_owned(), object::render_flat(values()))),
     }
     let decoded_len = |text: &String| STANDARD.decode(text).map_or(0, |bytes| bytes.len());
     let bytes = data.values().map(String::len).sum::<usize>() + binary_data.values().map(decoded_len).sum::<usize>();
@@ -381,16 +381,6 @@ fn omitted_key(error: &RenderError, folder: &Folder) -> OmittedKey {
         key: folder.full_key(error.key()),
         message: error.to_string(),
     }
-}
-
-fn render_json_object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
-    let lines: Vec<_> = values
-        .map(|(key, value)| format!("  {}: {}", serde_json::Value::from(key.as_str()), value.to_json_text()))
-        .collect();
-    if lines.is_empty() {
-        return "{}\n".to_owned();
-    }
-    format!("{{\n{}\n}}\n", lines.join(",\n"))
 }
 
 fn projection_too_large() -> Problem {

@@ -85,7 +85,7 @@ async fn no_read_breaks_unannounced_in_random_trees() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn deleting_an_equal_override_names_the_readers_of_own_keys() {
-    let tree = Tree::new(json!({"roles": {"editor": ["key:reader"]}}), json!({})).await;
+    let tree = Tree::new(json!({}), json!({"roles": {"viewer": ["key:reader"]}})).await;
     for namespace in [&tree.parent, &tree.child] {
         tree.publish(namespace, json!({"region": "eu"})).await;
     }

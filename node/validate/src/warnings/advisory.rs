@@ -83,7 +83,7 @@ impl Validator {
         // The warning about a final key already says that there is another spelling.
         spellings.retain(|spelling| warnings.iter().all(|warning| warning.key != spelling.key));
         warnings.extend(spellings);
-        warnings.extend(self.typo_warnings(state, edit, effect, &warnings)?);
+        warnings.extend(self.typo_warnings(state, edit, effect, &[earlier, &warnings].concat())?);
         warnings.extend(self.client_warnings(state, edit, effect, may_read)?);
         warnings.extend(self.escaping_edit_warnings(state, &request.namespace, edit));
         let has_undo = request.terms.allows_undo();

@@ -88,8 +88,12 @@ pub(super) async fn sync(
         return Ok((None, None));
     };
     let connection = |ca_config_map| {
-        let url = offer.url.clone();
-        Some(Connection { url, ca_config_map })
+        let (url, path) = (&offer.url, object.spec.path.trim_end_matches('/'));
+        Some(Connection {
+            url: url.clone(),
+            values_url: Some(format!("{url}/api/v1/effective{path}?plain=true")),
+            ca_config_map,
+        })
     };
     let Some(digest) = &offer.ca_digest else {
         return Ok((connection(None), None));
