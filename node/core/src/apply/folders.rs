@@ -28,6 +28,7 @@ pub(super) fn check_new_namespace<V: StateView>(
     if !context.has(Feature::FolderOwners) {
         return Ok(false);
     }
+
     let mut covers_keys = false;
     // These ancestors have keys in the new folder, but may not own them yet: a higher ancestor may still have to hand
     // its folder over to them.
@@ -38,6 +39,7 @@ pub(super) fn check_new_namespace<V: StateView>(
             if to_shown(&provider.path.join(&key)) == path.as_str() {
                 Err(Rejection::NameTaken { path: path.to_string() })?;
             }
+
             if let Some(waiting) = recipients
                 .iter()
                 .find(|recipient| is_in_folder(&provider.path, &key, recipient))
@@ -48,6 +50,7 @@ pub(super) fn check_new_namespace<V: StateView>(
                 );
                 Err(invalid_field("path", detail))?;
             }
+
             if is_in_folder(&provider.path, &key, path) {
                 covers_keys = true;
                 recipients.extend(provider.created_over_keys.then_some(&provider.path));
@@ -65,6 +68,7 @@ pub(super) fn check_new_namespace<V: StateView>(
             }
         }
     }
+
     Ok(covers_keys)
 }
 
@@ -115,11 +119,13 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
     if !context.has(Feature::FolderOwners) {
         return Ok(());
     }
+
     let mut deleted = BTreeSet::new();
     let mut shrinking_folders = BTreeMap::new();
     let mut writable_folders = BTreeSet::new();
     let nested: Vec<_> = changes.into_iter().filter(|(key, _)| is_nested(key)).collect();
     let written: BTreeSet<_> = nested.iter().filter_map(|(key, value)| value.map(|_| *key)).collect();
+
     for (key, value) in nested {
         if value.is_some() {
             for folder in folders_around(context, holder, key)?.into_iter().rev() {
@@ -130,6 +136,7 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
             check_name_is_free(context, holder, key)?;
             continue;
         }
+
         deleted.insert(key);
         for folder in folders_around(context, holder, key)? {
             if folder.namespace.created_over_keys {
@@ -137,6 +144,7 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
             }
         }
     }
+
     if shrinking_folders.is_empty() {
         return Ok(());
     }
@@ -145,6 +153,8 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
         .list_keys(holder, usize::MAX)
         .map_err(ApplyError::Storage)?;
     remaining.retain(|key| !deleted.contains(key));
+
+    // Deleting the holder's last key in a folder hands the folder over.
     for (prefix, folder) in &shrinking_folders {
         if remaining.iter().any(|key| key.as_str().starts_with(prefix)) {
             continue;

@@ -33,6 +33,7 @@ pub(super) fn check_handover<V: StateView>(
             stored_text::cannot_be_temporary(&subject),
         ))?;
     }
+
     let overlaps = find_overlaps(context.view, holder, deleted.iter().copied()).map_err(ApplyError::Storage)?;
     let overlap = overlaps.into_iter().find(|found| found.folder.prefix == folder.prefix);
     let originals = overlap.map(|found| found.keys).unwrap_or_default();
@@ -40,6 +41,7 @@ pub(super) fn check_handover<V: StateView>(
     if let Some(change) = find_unsettled(context, holder, &originals)? {
         return Err(Refusal::unsettled(&change, unsettled).into());
     }
+
     let lineage = context.lineage(child)?;
     // Roles in `holder` do not reach a child that does not inherit, so its keys and changes go unnamed.
     let is_readable = inheritance_chain(iter_lineage(&lineage)).any(|layer| layer.path == *holder);
@@ -52,6 +54,7 @@ pub(super) fn check_handover<V: StateView>(
         }
         None => {}
     }
+
     if lineage.iter().any(|namespace| namespace.active_rollout().is_some())
         && let Some(key) = find_difference(context.view, holder, folder, &originals).map_err(ApplyError::Storage)?
     {

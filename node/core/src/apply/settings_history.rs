@@ -48,6 +48,8 @@ fn is_about_settings(event: &AuditEvent) -> bool {
 fn diff_of<V: StateView>(view: &V, changes: &[Change], event: &AuditEvent) -> Result<Option<SettingsDiff>, V::Error> {
     let path = &event.resource.namespace;
     let (old_namespace, old_cluster) = (view.namespace(path)?, view.cluster()?);
+
+    // The view has the state before the command, and its changes have the state after it.
     let (mut namespace, mut cluster) = (old_namespace.as_deref(), old_cluster.as_deref());
     let (mut entry, mut request) = (None, None);
     for change in changes {
@@ -65,12 +67,14 @@ fn diff_of<V: StateView>(view: &V, changes: &[Change], event: &AuditEvent) -> Re
             request = Some(it.as_ref()).filter(|it| !it.state.is_final()).or(request);
         }
     }
+
     if event.action == AuditAction::RequestSubmitted {
         let submitted = request.zip(namespace);
         return submitted.map_or(Ok(None), |(request, namespace)| {
             SettingsDiff::requested(view, request, namespace)
         });
     }
+
     Ok(if event.action == AuditAction::EntryDescribed {
         // An erasure has this action too, but no key.
         let Some(entry) = entry else { return Ok(None) };

@@ -37,11 +37,13 @@ pub(super) fn stage_changes<V: StateView>(
     if !context.has(Feature::UnsettledChanges) {
         return legacy::stage_changes(context, command, rows);
     }
+
     for row in rows.iter_mut() {
         if let Change::PutNamespace(namespace) = row {
             settings::follow_settings(context, namespace)?;
         }
     }
+
     // These write entries only to record failures.
     let fails_deploy =
         matches!(command, Command::WithdrawDeploy(_)) && !rows.iter().any(|row| matches!(row, Change::PutVersion(_)));
@@ -54,10 +56,12 @@ pub(super) fn stage_changes<V: StateView>(
     if matches!(command, Command::ActivateStandby(_)) && rows.iter().any(is_rewritten) {
         return Ok(());
     }
+
     let ended = ending::find_ended_change(context, command, rows)?;
     if let (Some(undone), Command::UndoRollout(_) | Command::UndoWrite(_)) = (&ended, command) {
         record_if_untested(context, undone, rows).map_err(ApplyError::Storage)?;
     }
+
     // A command writes the keys of one namespace.
     let written = rows.iter().find_map(|row| {
         let Change::PutEntry(entry) = row else { return None };
@@ -70,12 +74,14 @@ pub(super) fn stage_changes<V: StateView>(
     if owners.is_empty() {
         return Ok(());
     }
+
     let withheld = Withheld::by(&owners);
     let mut history = match &ended {
         Some(ended) => History::after_ending(context.view, ended.index),
         None => History::new(context.view),
     };
     let publish = Publish::from_rows(context, &mut history, &withheld, command, source, rows)?;
+
     let mut updated = Vec::new();
     // There can be a row for each descendant, so the few that write a namespace are picked out once.
     let namespace_rows: Vec<_> = rows
@@ -103,6 +109,7 @@ pub(super) fn stage_changes<V: StateView>(
             updated.push(put_rollout(owner, rollout));
         }
     }
+
     retain_unsettled_versions(&mut history, &withheld, rows).map_err(ApplyError::Storage)?;
     rows.extend(updated);
     Ok(())

@@ -62,6 +62,7 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
     let Some((own, ancestors)) = lineage.split_first() else {
         return Ok(());
     };
+
     let path = &own.path;
     let refusal = match edit {
         Edit::Values(values) if own.settings.governance.inherit && values.iter().any(|(_, value)| value.is_none()) => {
@@ -84,6 +85,7 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
             let found = find_unsettled_inheritance(context.view, history, withheld, path, ancestors)?;
             Ok(found.map(|change| Refusal::unsettled(&change, stored_text::would_inherit_unsettled(path))))
         })?,
+
         Edit::Final(key, is_final)
             if *is_final
                 != context
@@ -105,11 +107,13 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
                 Ok(newest.map(|change| Refusal::unsettled(change, stored_text::final_waits_for(key))))
             })?
         }
+
         Edit::Settings(_) => search(context, path, |history, withheld| {
             refuse_leaving_ancestors(history, withheld, path, ancestors)
         })?,
         Edit::Values(_) | Edit::Final(..) | Edit::Create => None,
     };
+
     refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 

@@ -43,6 +43,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let actor = &desired.caller.actor;
     authorize(actor, Action::Govern, ancestors, &parent.path)?;
     check_path_is_not_key(context, desired.path, ancestors)?;
+
     let governance = &desired.settings.governance;
     check_workflow_in_hierarchy(context, desired.path, None, governance.workflow, ancestors)?;
     let descendants = context
@@ -52,6 +53,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let free_workflow = unprotected_start(context, governance, ancestors, &descendants);
     let has_looser_workflow = has_looser_workflow(context, governance, free_workflow, ancestors)?;
     rules::check_new_schema(context, actor, None, governance)?;
+
     let is_late_parent = !descendants.is_empty() && context.has(Feature::LateParents);
     if !is_late_parent {
         legacy_check_descendants(context, desired, actor, parent, &descendants)?;
@@ -64,6 +66,7 @@ pub(crate) fn create_namespace<V: StateView>(
     if !is_recreated && !is_late_parent {
         check_existing_history(context, desired, ancestors, &descendants)?;
     }
+
     let mut namespace = ConfigNamespace {
         path: desired.path.clone(),
         claim: desired.claim(),
@@ -83,6 +86,7 @@ pub(crate) fn create_namespace<V: StateView>(
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     rules::check_new_approver_rules(context, None, &lineage_of(&namespace))?;
+
     let cuts_off_readers = !governance.inherit
         && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
@@ -93,6 +97,7 @@ pub(crate) fn create_namespace<V: StateView>(
         (cuts_off_readers, stored_text::namespace_may_be_profile(desired.path)),
         (is_looser, stored_text::namespace_is_new(desired.path)),
     ];
+
     let reason = if let Some((_, cause)) = causes.into_iter().find(|(applies, _)| *applies) {
         let is_withheld = withhold_loosenings(context, desired, &mut namespace, free_workflow, ancestors)?;
         is_withheld.then_some(cause)
@@ -109,6 +114,7 @@ pub(crate) fn create_namespace<V: StateView>(
         let reason = partial.map(|partial| partial.reason);
         reason.or_else(|| (source.is_some() || accepts_deploys).then(|| stored_text::namespace_is_new(desired.path)))
     };
+
     if namespace.settings.governance.schema.is_some() {
         namespace.schema_bound_at = BindingVersion::at(context.cluster()?.version);
     }
@@ -119,6 +125,7 @@ pub(crate) fn create_namespace<V: StateView>(
         // namespace.
         (namespace.claim, namespace.governance_stamp) = (None, None);
     }
+
     let groups = granting_groups(actor, Action::Govern, ancestors);
     let event = AuditEventBuilder::new(AuditAction::NamespaceCreated, desired.caller.principal(), desired.path)
         .caller(desired.caller, groups)
@@ -126,6 +133,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let mut journal = Journal::new(context);
     write_namespace(&mut journal, namespace.clone());
     journal.record_event(event);
+
     let Some(reason) = reason else {
         return Ok(journal.finish(declared_outcome(&namespace)));
     };

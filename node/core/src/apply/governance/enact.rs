@@ -39,10 +39,12 @@ pub(crate) fn apply_settings<V: StateView>(
     if request.deletes_namespace() {
         return Ok(write_deletion(context, journal, namespace));
     }
+
     let lineage = context.lineage(&namespace.path)?;
     let settings = change.applied_to(&namespace.settings);
     let governance = &settings.governance;
     let ancestors = lineage.get(1..).unwrap_or(&[]);
+
     if context.has(Feature::ComposableSettings) {
         // Other fields may have changed since the request was opened.
         rules::check_settings(context, &settings)?;
@@ -58,6 +60,7 @@ pub(crate) fn apply_settings<V: StateView>(
         // The object may have been recreated for another path since the request was opened.
         check_may_declare(context, claim, &namespace.path)?;
     }
+
     let (enabled_at, pull_request_ledger) = follow_source(context, namespace, &settings);
     // Replace the stamp too: the previous one covered only the previous settings. After a recovery the object keeps
     // both, so that its next stamp can follow this one.
@@ -66,6 +69,7 @@ pub(crate) fn apply_settings<V: StateView>(
     } else {
         (change.claim.clone(), change.governance_stamp)
     };
+
     let other_request = namespace.governance_request.clone();
     write_namespace(
         journal,
@@ -83,6 +87,7 @@ pub(crate) fn apply_settings<V: StateView>(
             ..namespace.clone()
         },
     );
+
     Ok(GovernanceAudit {
         action: AuditAction::NamespaceUpdated,
         change: rules::settings_audit_change(Some(&namespace.settings), &settings),

@@ -73,6 +73,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
             change.applied_to(&current.settings).safeguards().scope(),
         )?;
     }
+
     let id = new_request_id(context)?;
     let identity = &context.cluster()?.identity;
     let link = link_to_request(context.cluster()?, current, &change, &id);
@@ -80,6 +81,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     let contributors = writers.cloned().chain(caller.principal_and_login()).collect();
     let spec_digest = Digest::of_canonical(&change);
     let digest = content_digest(context, current, &change, current.revision)?;
+
     let mut requirements = Requirements {
         successor: options.successor.cloned(),
         ..Requirements::default()
@@ -87,6 +89,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     if context.has(Feature::ProvenAdmins) && options.successor.is_none() {
         requirements.new_root_admins = new_admins::find(&change, current, identity);
     }
+
     let mut request = PublishRequest {
         id,
         object: None,
@@ -115,6 +118,8 @@ pub(crate) fn open_governance_request_with<V: StateView>(
         pull_request_check: None,
         temporary: None,
     };
+
+    // A recovery waits for its delay instead of approvals, unless its new admins must approve to turn review on.
     let turns_review_on = request.awaits_new_admins();
     if request.is_admin_recovery() {
         request.terms.publish_at = Some(RecoverAdmins::DELAY.end_from(context.time));
@@ -124,6 +129,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     }
     request.requirements.accepts_more_deploys =
         context.has(Feature::DeployFloors) && accepts_more_deploys(&request, current);
+
     let reason = StoredText::comment_of(&request);
     let mut submitted = submission_step(context, identity, caller, reason.clone());
     submitted
@@ -133,11 +139,13 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     if turns_review_on {
         request.required_approvals = new_admins::required_approvals(&request, identity);
     }
+
     check_request_reveals_settled_values(context, &request, lineage)?;
     let effect = effect_of_request(context, &request, lineage, options.verdict)?;
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
     }
+
     let are_authors_exempt = request.record_and_check_authors(None, lineage, context.cluster()?);
     let is_optional = !turns_review_on || options.is_immediate;
     if is_optional && request.may_skip_review(are_authors_exempt, effect.as_ref(), context.cluster()?) {
@@ -146,11 +154,13 @@ pub(crate) fn open_governance_request_with<V: StateView>(
         // Its other authors could have made it alone, so their approval is as good a proof as anyone's.
         request.contributors = caller.principal_and_login();
     }
+
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &current.path);
     let event = event.caller(caller, groups).for_request(&request);
     journal.record_event(event.comment(reason));
     journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;
+
     // A recovery must not displace the request of the object that manages `/`.
     journal.put_all(link.filter(|_| !request.is_admin_recovery()));
     let outcome = pending_outcome_of(&request);

@@ -51,6 +51,7 @@ pub(crate) fn check_settings<V: StateView>(
             "must be set before cluster version 4",
         ))?;
     }
+
     let NamespaceSettings {
         display_name,
         description,
@@ -70,6 +71,7 @@ pub(crate) fn check_settings<V: StateView>(
             },
         safeguards_cache: _,
     } = settings;
+
     check_length(
         "displayName",
         display_name.as_deref(),
@@ -81,11 +83,13 @@ pub(crate) fn check_settings<V: StateView>(
         NamespaceSettings::MAX_DESCRIPTION_BYTES,
     )?;
     check_length("owner", owner.as_deref(), Governance::MAX_OWNER_BYTES)?;
+
     let subjects = roles.values().map(BTreeSet::len).sum::<usize>();
     if subjects > Governance::MAX_SUBJECTS {
         let detail = stored_text::too_many_subjects(subjects, Governance::MAX_SUBJECTS);
         return Err(Refusal::invalid_field("roles", detail));
     }
+
     check_labels(context, labels)?;
     WebhookTarget::validate_targets(webhooks).map_err(|error| invalid_field("webhooks", error.to_string()))?;
     if let Some(SchemaBinding::Inline(text)) = schema {
@@ -93,6 +97,7 @@ pub(crate) fn check_settings<V: StateView>(
     }
     check_retention("historyRetention", *history_retention)?;
     freeze.as_ref().map_or(Ok(()), check_freeze)?;
+
     review_rules.validate().map_err(|InvalidRule { field, constraint }| {
         invalid_field(&format!("workflow.{field}"), format!("it must be {constraint}"))
     })?;
@@ -203,16 +208,19 @@ pub(crate) fn find_loosenings<V: StateView>(
         description: _,
         webhooks: _,
     } = new;
+
     let mut weakened =
         effective_safeguards(context, &old.settings).find_loosenings(&effective_safeguards(context, new));
     weakened
         .extend(DeployScopes::from_labels(&old.settings.labels).find_loosenings(&DeployScopes::from_labels(labels)));
+
     let (before, new) = (&old.settings.governance, &new.governance);
     let mut updated = old.clone();
     updated.settings.governance.workflow = *workflow;
     updated.settings.governance.history_retention = *history_retention;
     let lineage = |own| std::iter::once(own).chain(iter_lineage(ancestors));
     let inherits = (before.inherit != *inherit).then(|| stored_text::inherit_changes(before.inherit, *inherit));
+
     let (old_workflow, new_workflow) = (effective_workflow(lineage(old)), effective_workflow(lineage(&updated)));
     let old_channels = effective_channels(lineage(old));
     let new_channels = match (old_workflow.channels, new_workflow.channels) {
@@ -225,6 +233,7 @@ pub(crate) fn find_loosenings<V: StateView>(
     let looser = workflow_loosenings(old_workflow, new_workflow, context.cluster()?)
         .chain(channel_loosenings(old_channels, new_channels));
     let workflow = describe_field_change(looser, workflow.is_none().then(stored_text::workflow_removed));
+
     let retention = retention_loosening(
         effective_retention(lineage(old)),
         effective_retention(lineage(&updated)),
@@ -233,10 +242,12 @@ pub(crate) fn find_loosenings<V: StateView>(
         retention,
         history_retention.is_none().then(stored_text::retention_removed),
     );
+
     let last_admins = match [before, new].map(|it| it.roles.get(&Role::Admin).filter(|_| old.path.is_root())) {
         [Some(before), after] => root_admins_loosening(context.cluster()?, before, after.unwrap_or(&BTreeSet::new())),
         [None, _] => None,
     };
+
     let roles = role_loosenings(&before.roles, roles).into_iter();
     let lines = roles.chain(inherits).chain(workflow).chain(retention);
     Ok(lines

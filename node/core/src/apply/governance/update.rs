@@ -42,6 +42,7 @@ pub(crate) fn update_namespace<V: StateView>(
         };
         check_object_allows_review(context.cluster()?, &root)?;
     }
+
     let (before, after) = (&current.settings.governance, &desired.settings.governance);
     rules::check_new_schema(context, &caller.actor, Some(before), after)?;
     rules::check_new_approver_rules(
@@ -49,6 +50,7 @@ pub(crate) fn update_namespace<V: StateView>(
         Some(before),
         &with_settings(current, desired.settings, ancestors),
     )?;
+
     let replaced = replaced_requests(context, desired, current)?;
     if let [only] = replaced.as_slice()
         && is_repeated_by(only, desired, current)
@@ -57,10 +59,13 @@ pub(crate) fn update_namespace<V: StateView>(
     {
         return Ok(StateUpdate::unchanged(pending_outcome_of(only)));
     }
+
     let mut journal = Journal::new(context);
     for request in &replaced {
         withdraw_replaced_request(context, &mut journal, Some(&request.id), caller)?;
     }
+
+    // While a loosening waits for approval, the fields that loosen nothing may take effect already.
     let mut namespace = ConfigNamespace::clone(current);
     let needs_approval = !find_loosenings(context, current, desired.settings, ancestors)?.is_empty();
     if !needs_approval {
@@ -72,6 +77,7 @@ pub(crate) fn update_namespace<V: StateView>(
     } else if context.has(Feature::ComposableSettings) && !is_adoption(desired, current) {
         namespace.settings = without_loosenings(context, current, desired, ancestors)?;
     }
+
     if !needs_approval || namespace.settings != current.settings {
         (namespace.updated_at, namespace.updated_by) = (context.time, caller.principal().clone());
         namespace.revision = context.position.index;
@@ -89,6 +95,7 @@ pub(crate) fn update_namespace<V: StateView>(
     if !needs_approval {
         return Ok(journal.finish(declared_outcome(&namespace)));
     }
+
     let loosened = find_loosenings(context, &namespace, desired.settings, ancestors)?;
     // An object's spec carries the edits of others along. A partial update has only what its caller asks for, so two
     // admins who both ask for it do not lock each other out.
@@ -194,12 +201,14 @@ pub(super) fn without_loosenings<V: StateView>(
     // Set the schema aside, since it may be large and each step copies the settings. The desired schema applies at once
     // only if the namespace has none, because replacing a schema counts as a loosening.
     let schema = namespace.settings.governance.schema.take();
+
     for field in current.settings.differing_fields(desired.settings) {
         // The operator acts on an object's labels and webhooks only once all of its spec is in force.
         let follows_spec = desired.claim.is_some() && matches!(field, SettingsField::Labels | SettingsField::Webhooks);
         if follows_spec || field == SettingsField::Schema {
             continue;
         }
+
         let next = namespace.settings.clone().with_fields([&field], desired.settings);
         let check = || {
             rules::check_settings(context, &next)?;
@@ -216,6 +225,7 @@ pub(super) fn without_loosenings<V: StateView>(
             }
         }
     }
+
     namespace.settings.governance.schema = schema.or_else(|| desired.settings.governance.schema.clone());
     let is_changed = !namespace.settings.differing_fields(&current.settings).is_empty();
     Ok(if is_changed {

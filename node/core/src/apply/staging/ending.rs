@@ -69,6 +69,7 @@ impl Ending<'_> {
             self.legacy_withhold_restore(rollout);
             return Ok(());
         }
+
         let before = rollout.changes.clone();
         let reveals_hidden = context.has(Feature::HiddenChanges)
             && self.ended.is_temporary()
@@ -78,6 +79,7 @@ impl Ending<'_> {
         } else {
             BTreeSet::new()
         };
+
         if context.has(Feature::LastingFailures) {
             self.stop_incomplete_requests(context, owner, rollout)?;
         }
@@ -85,12 +87,15 @@ impl Ending<'_> {
         if !hidden.is_empty() {
             reveals_untested |= !(&hidden & &rollout.served()).is_subset(&rollout.hidden(&owner.path));
         }
+
         let lost = rollout.uncover(history, self.ended).map_err(ApplyError::Storage)?;
         if let Some(key) = lost.filter(|_| !self.ended.is_temporary() && rollout.scope != RolloutScope::Watch) {
             Err(undo_unavailable(format!(
                 "the earlier value of {key} never finished a rollout, and the last good one is no longer stored; {WAY_OUT}"
             )))?;
         }
+
+        // The rollout has been removed, and only its record is left.
         if rollout.enabled_at.is_none() {
             if let Some(failed) = rollout.changes.first() {
                 let name = failed.name();
@@ -100,6 +105,7 @@ impl Ending<'_> {
             }
             return Ok(());
         }
+
         if reveals_untested || self.restore.conflicts_in(&owner.path) {
             rollout.step_back(index);
         }

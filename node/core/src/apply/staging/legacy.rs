@@ -38,6 +38,7 @@ pub(super) fn stage_changes<V: StateView>(
             ended = Some(request.clone());
         }
     }
+
     // A command writes the keys of one namespace.
     let Some(source) = source else { return Ok(()) };
     let verdict = command.verdict().and_then(|verdict| verdict.views.as_ref());
@@ -46,6 +47,7 @@ pub(super) fn stage_changes<V: StateView>(
     if targets.is_empty() {
         return Ok(());
     }
+
     let publish = Publish::from_rows(context, command, &source, changes, relates_keys)?;
     let (mut updated, mut oldest_held) = (Vec::new(), BTreeMap::<ConfigKey, u64>::new());
     for target in targets {
@@ -57,11 +59,14 @@ pub(super) fn stage_changes<V: StateView>(
         let Some(mut rollout) = namespace.active_rollout().cloned() else {
             continue;
         };
+
         publish.add_to(context, &namespace.path, &mut rollout)?;
         if let Some(request) = &ended {
             end_held_values(context, request, &mut rollout)?;
         }
         publish.start_if_urgent(context, namespace, &mut rollout)?;
+
+        // Retention must keep the versions that the rollout holds, and those that temporary ones return to.
         let held = rollout.changes.iter().filter(|it| it.namespace == source);
         for (key, number) in held.flat_map(|it| &it.versions).filter(|(_, number)| **number > 0) {
             let is_written = publish.change.versions.contains_key(key);
@@ -71,6 +76,7 @@ pub(super) fn stage_changes<V: StateView>(
             let oldest = oldest_held.entry(key.clone()).or_insert(number);
             *oldest = (*oldest).min(number);
         }
+
         if namespace.active_rollout() != Some(&rollout) {
             updated.push(Change::PutNamespace(Box::new(ConfigNamespace {
                 rollout: Some(Arc::new(rollout)),
@@ -78,6 +84,7 @@ pub(super) fn stage_changes<V: StateView>(
             })));
         }
     }
+
     retain_held_versions(changes, &oldest_held);
     changes.extend(updated);
     Ok(())

@@ -25,6 +25,7 @@ pub(super) fn find_needs<V: StateView>(
     if withheld.changes().is_empty() || (request.is_urgent() && !tells_fixes_apart) {
         return Ok(());
     }
+
     let mut replaced = BTreeSet::new();
     for change in request.changes() {
         let Some(stack) = history.stack(&request.namespace, change.key, withheld)? else {
@@ -41,6 +42,7 @@ pub(super) fn find_needs<V: StateView>(
                 .extend(listed.map(|(layer, _)| (change.key.clone(), layer.index)));
             continue;
         }
+
         for (earlier, share) in history.carried_shares(&request.namespace, change.key, &stack, change.value)? {
             if share != Carried::Nothing && !earlier.failed_before_approval_of(request) {
                 entry.needs.insert((change.key.clone(), earlier.change.index));
@@ -50,6 +52,7 @@ pub(super) fn find_needs<V: StateView>(
             }
         }
     }
+
     entry.corrects = entry
         .needs
         .iter()

@@ -61,6 +61,7 @@ impl<'a> Publish<'a> {
         if let Command::PublishDeploy(deploy) = command {
             publish.deploy = Some(deploy);
         }
+
         for row in rows {
             if let Change::PutVersion(version) = row {
                 publish
@@ -133,9 +134,11 @@ impl<'a> Publish<'a> {
         if rollout.enabled_at.is_none() || self.change.keys().next().is_none() {
             return Ok(());
         }
+
         if self.change.is_activation() && self.conflicts_in(&owner.path) {
             rollout.step_back(index);
         }
+
         let reach = self.reach(context, history, owner, rollout)?;
         let mut change = HeldChange {
             hidden_by: reach.hidden_by,
@@ -154,12 +157,14 @@ impl<'a> Publish<'a> {
         {
             change.stop_waiting_for_corrected();
         }
+
         if !reach.is_reached {
             if rollout.changes.iter().any(|earlier| earlier.shares_key_with(&change)) {
                 accept_at_once(context, history, rollout, &change)?;
             }
             return Ok(());
         }
+
         if let Some(deploy) = self
             .deploy
             .filter(|deploy| deploy.is_applied && !owner.path.is_below(&change.namespace))
@@ -173,6 +178,7 @@ impl<'a> Publish<'a> {
             rollout.mark_moved(index);
             return Ok(());
         }
+
         // Making a temporary value permanent, or extending it, changes nothing for the readers that have it.
         if let Some(repeated) = self.repeated_change() {
             let Some(entry) = rollout.entries().find(|entry| entry.index == repeated) else {
@@ -186,6 +192,7 @@ impl<'a> Publish<'a> {
                 return Ok(());
             }
         }
+
         if self.deploy.is_some() && change.namespace == owner.path {
             rollout.requeue_applied_deploys(index);
         }
@@ -216,12 +223,14 @@ impl<'a> Publish<'a> {
             reach.is_reached = owner.path == *source || self.joins_ancestor(owner, rollout);
             return Ok(reach);
         }
+
         let lineage = context.lineage(&owner.path)?;
         if !owner.rolls_out_inherited(rollout.scope)
             || inheritance_chain(iter_lineage(&lineage)).all(|provider| provider.path != *source)
         {
             return Ok(reach);
         }
+
         // If the change can still fail in an ancestor's rollout, this ledger must list it even where it is overridden,
         // because the override may go away.
         reach.is_reached = self.governor.is_some() || !self.change.finals.is_empty();
@@ -244,6 +253,7 @@ impl<'a> Publish<'a> {
                     }
                 }
             }
+
             let is_listed = || {
                 rollout
                     .changes

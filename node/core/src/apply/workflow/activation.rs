@@ -31,9 +31,11 @@ pub(crate) fn publish_activation<V: StateView>(
         let rejection = invalid_field("standby", format!("{why}; submit it again"));
         Err(Refusal::new(rejection, stored_text::standby_outdated(&why)))?;
     }
+
     let mut standby = standby.clone();
     let approvers = require_approvals(context, &mut standby, lineage, effect)?;
     check_reading_is_recent(context, &standby, lineage)?;
+
     let reason = StoredText::comment_of(&standby);
     let submission = new_step(context, StepKind::Submitted, publisher.principal(), reason);
     let mut activation = PublishRequest {
@@ -55,6 +57,7 @@ pub(crate) fn publish_activation<V: StateView>(
         })),
         ..standby
     };
+
     let publication = Publication {
         request: &mut activation,
         lineage,

@@ -172,12 +172,14 @@ fn stale_base_reason<V: StateView>(
                     }));
                 }
             }
+
             if let Some(reason) = overtaken_reason(context, request)? {
                 return Ok(Some(reason));
             }
             let has_changed = find_revision_mismatch(context, &request.namespace, spec)?;
             Ok(has_changed.map(|_| stored_text::other_keys_changed()))
         }
+
         Subject::Governance(change) => {
             let namespace = context.namespace(&request.namespace)?;
             let revision = namespace.as_ref().map_or(0, |namespace| namespace.revision);
@@ -185,6 +187,7 @@ fn stale_base_reason<V: StateView>(
             let Some(namespace) = namespace.filter(|_| !is_outdated) else {
                 return Ok(Some(stored_text::revision_changed(base, revision)));
             };
+
             if request.deletes_namespace()
                 && find_occupant(context, None, &namespace.path, Some(&request.id))?.is_some()
             {

@@ -53,6 +53,7 @@ impl MachineReview {
         if rules.is_empty() {
             return Ok(None);
         }
+
         let mut groups = granting_groups(&caller.actor, Action::ReadPublished, lineage);
         groups.extend(login.groups.iter().filter(|group| is_spiffe_subject(group)).cloned());
         for required in rules {
@@ -66,6 +67,7 @@ impl MachineReview {
             key_issuers: key_issuers(context.view, &caller.login).map_err(ApplyError::Storage)?,
             ..new_step(context, StepKind::Approved, caller.principal(), None)
         };
+
         let has_namesakes = context.has(Feature::Namesakes);
         let conflict = find_conflict(&request, identity, &approval, has_namesakes);
         let earlier = request
@@ -77,6 +79,7 @@ impl MachineReview {
                 .find_namesake(&caller.login, earlier.map(|it| &it.actor))
                 .is_some();
         let is_duplicate = conflict.is_none() && (is_respelt || !adds_approver(&request, lineage, identity, &approval));
+
         Ok(Some(Self {
             approval,
             is_duplicate,

@@ -112,6 +112,7 @@ pub(crate) fn open_request<V: StateView>(
     if context.has(Feature::TemporaryChanges) {
         reconsider_unchanged_keys(context, &submission, &mut keys)?;
     }
+
     let initial_state = determine_initial_state(context, &submission, &keys)?;
     // Only a pending request can publish anything, so only it needs a current verdict. For the others, the verdict just
     // marks which keys are secret.
@@ -120,6 +121,7 @@ pub(crate) fn open_request<V: StateView>(
         InitialState::AlreadyPublished | InitialState::AlreadyApplied(_) => None,
     };
     let restored = find_instant_rollback(context, &submission, effect.as_ref())?;
+
     let Submission { caller, lineage, .. } = submission;
     let mut request = build_request(context, submission, keys, contributors, &initial_state)?;
     let earlier = revision::link(context, caller, &mut request)?;
@@ -130,11 +132,13 @@ pub(crate) fn open_request<V: StateView>(
         let bases = bases.collect::<Result<_, _>>()?;
         request.temporary.get_or_insert_default().bases = bases;
     }
+
     if let Some(effect) = &effect {
         check_request_reveals_settled_values(context, &request, lineage)?;
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
+
     let cluster = context.cluster()?;
     let are_authors_exempt = request.record_and_check_authors(earlier.as_ref(), lineage, cluster);
     let restored = restored.filter(|_| request.co_authors(&cluster.identity).next().is_none());
@@ -147,6 +151,7 @@ pub(crate) fn open_request<V: StateView>(
         }
         request.skip_review();
     }
+
     store_request(context, caller, lineage, request, earlier)
 }
 
@@ -319,6 +324,7 @@ fn resolve_change<V: StateView>(
         is_unchanged: false,
         published_version: None,
     };
+
     match change.operation {
         Operation::Put => {
             let draft = context.view.draft(namespace, key).map_err(ApplyError::Storage)?;
@@ -327,6 +333,7 @@ fn resolve_change<V: StateView>(
                 let detail = format!("the draft of {key} is a deletion; submit it with the operation Delete");
                 Err(invalid_field("draft", detail))?;
             }
+
             // A draft's authors are contributors even if the same value is submitted inline.
             let draft = draft.filter(|draft| draft.proposes(digest));
             contributors.extend(draft.iter().flat_map(|draft| draft.contributors.iter().cloned()));
@@ -340,6 +347,7 @@ fn resolve_change<V: StateView>(
             }
             state.is_unchanged = live.is_some() && live_digest(live.as_ref()) == digest;
         }
+
         Operation::Rollback => {
             let version = load_rollback_target(context, namespace, key, live.as_ref(), change.to_version.unwrap_or(0))?;
             (state.value, state.is_sensitive) = (version.value, version.is_sensitive);
@@ -386,12 +394,14 @@ fn determine_initial_state<V: StateView>(
     if submission.object.is_none() {
         keys.iter().try_for_each(&mut check_expected_version)?;
     }
+
     if changed_keys(keys).next().is_none() {
         return Ok(InitialState::AlreadyPublished);
     }
     if let Some(earlier) = find_earlier_application(context, submission)? {
         return Ok(InitialState::AlreadyApplied(Box::new(earlier)));
     }
+
     let terms = submission.spec.terms;
     let is_for_later = terms.standby.is_some() || terms.publish_at.is_some();
     let may_lack_key = is_for_later && context.has(Feature::TemporaryChanges);
@@ -412,6 +422,7 @@ fn determine_initial_state<V: StateView>(
         }
         check_expected_version(key)?;
     }
+
     if let Some(mismatch) = find_revision_mismatch(context, submission.namespace, submission.spec)? {
         Err(mismatch)?;
     }
@@ -530,12 +541,14 @@ fn build_request<V: StateView>(
         resubmits,
         verdict,
     } = submission;
+
     let with_sensitivity = |key: ProposedChange| KeyState {
         is_sensitive: key.state.is_sensitive || rules_for_key(verdict, &key.change.key).is_masked(),
         ..key.state
     };
     let mut states: Vec<KeyState> = keys.into_iter().map(with_sensitivity).collect();
     let (state, closing_step) = resolve_initial_state(initial_state, &mut states);
+
     let (requester, cluster) = (caller.principal(), context.cluster()?);
     let mut first = submission_step(context, &cluster.identity, caller, StoredText::comment_of(spec));
     if spec.terms.urgent {
@@ -554,6 +567,7 @@ fn build_request<V: StateView>(
     }
     let required_approvals = required_approval_count(lineage, is_by_person(&cluster.identity, &first));
     let closing_step = closing_step.map(|(kind, note)| new_step(context, kind, requester, Some(note)));
+
     let mut request = PublishRequest {
         id,
         object,
@@ -582,6 +596,7 @@ fn build_request<V: StateView>(
         pull_request_check: None,
         temporary: None,
     };
+
     request.set_key_states(states);
     let has_secrets = request.effective_changes().any(|change| change.is_masked());
     request.terms = terms::with_defaults(spec.terms, lineage, has_secrets);

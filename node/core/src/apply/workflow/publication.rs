@@ -122,6 +122,7 @@ fn publish_keys<V: StateView>(
         verdict,
         effect,
     } = publication;
+
     if request.is_unreviewed() && request.activates().is_none() {
         check_request_keeps_activations(context, request, lineage)?;
     }
@@ -129,6 +130,7 @@ fn publish_keys<V: StateView>(
     check_urgent_carries_no_new_failure(context, request)?;
     let values = request.effective_changes().map(|change| (change.key, change.value));
     check_folder_owners(context, &request.namespace, values, request.terms)?;
+
     record_passed_rules(journal, request, lineage, &context.cluster()?.identity);
     let reviewed_bases = bases_for_audit(context, request)?;
     rebase(context, request)?;
@@ -136,6 +138,7 @@ fn publish_keys<V: StateView>(
     check_key_count(lineage, request.effective_changes().count())?;
     let target = ValidationTarget::for_request(context, request, lineage, effect)?;
     check_verdict(context, &target, verdict)?;
+
     let (mut versions, mut changes) = (Vec::new(), Vec::new());
     for change in request.changes() {
         let (key, rules) = (change.key, rules_for_key(verdict, change.key));
@@ -148,6 +151,7 @@ fn publish_keys<V: StateView>(
             check_not_final(context, lineage, key)?;
             check_protected(&rules, key, value)?;
         }
+
         let live = context.live_head(namespace, key)?;
         let new = NewVersion {
             namespace,
@@ -170,6 +174,7 @@ fn publish_keys<V: StateView>(
             ..AuditChange::from_versions(live.as_ref(), &version)
         });
     }
+
     for (index, (version, is_sensitive)) in versions.into_iter().enumerate() {
         request.set_published_version(index, version, is_sensitive);
     }
@@ -179,12 +184,16 @@ fn publish_keys<V: StateView>(
         let inherited = replaced_inherited_values(context, request, effect)?;
         request.inheritance.get_or_insert_default().inherited = inherited;
     }
+
     request.state = RequestState::Published;
     request.steps.push(publisher.published_step(context));
     journal.put_all(applied_spec_row(request));
+
+    // Pull requests that were merged up to the last one used here cannot cover another request.
     let last_used = request.evidence().and_then(|evidence| evidence.pull_requests.last());
     let expired = last_used.and_then(|last| lineage.first()?.expire_pull_requests(last.record.merged_at));
     journal.put_all(expired.map(Box::new).map(Change::PutNamespace));
+
     let action = if request.is_unreviewed() {
         AuditAction::ConfigUnreviewed
     } else {
@@ -267,6 +276,7 @@ fn apply_governance_change<V: StateView>(
         verdict,
         effect,
     } = publication;
+
     check_governance_verdict(context, effect, verdict)?;
     let namespace = lineage.first().ok_or_else(|| namespace_missing_rejection(request))?;
     let audit = match change {
@@ -279,12 +289,14 @@ fn apply_governance_change<V: StateView>(
             enact::apply_cluster_governance(context, journal, namespace, &request.requested_by, change)?
         }
     };
+
     request.state = RequestState::Published;
     request.steps.push(publisher.published_step(context));
     let GovernanceAudit { action, change } = audit;
     let event = publisher.audit_event(context, journal, action, request, lineage);
     journal.record_event(event.change(change));
     journal.index_for_descendants(effect);
+
     if effect.is_some_and(|effect| effect.own_view().changes().next().is_some()) {
         // Bump the content revision as a write does, so that a restore or undo based on the earlier values detects the
         // change.
@@ -293,6 +305,7 @@ fn apply_governance_change<V: StateView>(
             revision: context.position.index,
         });
     }
+
     owner::update_ownership(context, journal, request)
 }
 

@@ -56,6 +56,7 @@ pub(crate) fn publish_version<V: StateView>(
     if new.value.as_ref().is_some_and(ConfigValue::is_erased) {
         Err(Refusal::invalid_field("value", stored_text::value_erased(new.key)))?;
     }
+
     let retention = effective_retention(iter_lineage(lineage));
     let needs_previous = matches!(new.lifetime, Lifetime::ExpiresAfter(_)) || retention.is_some();
     let previous = needs_previous.then(|| context.view.version(new.namespace, new.key, last));
@@ -70,6 +71,7 @@ pub(crate) fn publish_version<V: StateView>(
         }
         Lifetime::Restored { original, expiry, .. } => (expiry, Some(original)),
     };
+
     let version = Version {
         namespace: new.namespace.clone(),
         key: new.key.clone(),
@@ -86,6 +88,7 @@ pub(crate) fn publish_version<V: StateView>(
         expiry,
         restores,
     };
+
     let mut entry = before.unwrap_or_else(|| ConfigEntry::plain(new.namespace, new.key, version.number));
     entry.live = version.value.is_some().then_some(version.number);
     entry.last_version = version.number;
@@ -98,6 +101,7 @@ pub(crate) fn publish_version<V: StateView>(
     clear_without_rollout(context.view, &mut entry, &version).map_err(ApplyError::Storage)?;
     let head = version.head();
     journal.put(Change::PutVersion(Box::new(version)));
+
     if let Some(retention) = retention {
         let mut first_needed = expiry.map_or(returns_to, |expiry| expiry.returns_to);
         if !matches!(new.lifetime, Lifetime::Permanent) {
@@ -109,6 +113,7 @@ pub(crate) fn publish_version<V: StateView>(
         let pruned = prune_versions(context.view, &mut entry, retention, first_needed, context.time);
         journal.put_all(pruned.map_err(ApplyError::Storage)?);
     }
+
     journal.put(Change::PutEntry(entry));
     journal.put(Change::PutContentRevision {
         path: new.namespace.clone(),

@@ -85,6 +85,7 @@ impl<'a> Review<'a> {
     ) -> ApplyResult<Self, V> {
         let identity = &context.cluster()?.identity;
         let request = context.load_request(&command.request_id)?;
+
         let admits_machines =
             context.has(Feature::MachineReviews) && matches!(decision, Decision::Approve | Decision::Reject);
         let (reviewer, digest, comment) = match &command.review {
@@ -106,6 +107,7 @@ impl<'a> Review<'a> {
                 (reviewer, *digest, StoredText::comment_of(review))
             }
         };
+
         let lineage = context.existing_lineage(&request.namespace)?;
         let mut asked_from_below = None;
         if !can_review(&request, &lineage, &reviewer.actor) {
@@ -117,6 +119,7 @@ impl<'a> Review<'a> {
         } else {
             None
         };
+
         Ok(Self {
             request,
             reviewer,

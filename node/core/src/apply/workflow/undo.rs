@@ -74,12 +74,15 @@ pub(crate) fn check_undo_available<V: StateView>(
     if request.published_at().is_none() {
         Err(Refusal::undo_unavailable(stored_text::published_nothing(request.state)))?;
     }
+
     let is_recreated = lineage
         .first()
         .is_some_and(|namespace| request.predates_namespace(namespace));
     if is_recreated && context.has(Feature::EffectiveViews) {
         Err(revert_instead(&stored_text::undo_window_ended_with(&request.namespace)))?;
     }
+
+    // A temporary change has no undo window of its own: it can be ended while it can still be served.
     if let Some(end) = request.expires_at() {
         let is_replaced = request
             .undoable_changes(context.view)
@@ -91,6 +94,7 @@ pub(crate) fn check_undo_available<V: StateView>(
             Ok(end)
         };
     }
+
     // Cap the window by the current workflow: as for approvals, the stricter of the old and the current policy applies.
     let longest = effective_workflow(iter_lineage(lineage)).effective_max_undo_window();
     let end = context.cluster()?.time_resets.undo_deadline(request, longest);
@@ -98,6 +102,7 @@ pub(crate) fn check_undo_available<V: StateView>(
     if context.time >= end {
         Err(revert_instead(&stored_text::undo_window_ended(end)))?;
     }
+
     let mut history = History::new(context.view);
     for change in request.effective_changes() {
         let (namespace, key) = (&request.namespace, change.key);
@@ -209,6 +214,8 @@ pub(crate) fn check_undo_effect<V: StateView>(
         return Ok(None);
     };
     let reject = |cause: StoredText| Err(revert_instead(&cause));
+
+    // Where the undo deletes a key, the value that is inherited instead must be an approved one.
     let has_layers = request
         .published_index()
         .is_some_and(|index| context.cluster().is_ok_and(|cluster| cluster.has_layers_at(index)));
@@ -223,6 +230,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
             reject(stored_text::would_inherit_other_value(key))?;
         }
     }
+
     // While the deletion of a final key is unsettled, no descendant can add an override of it.
     let is_withheld = lineage
         .iter()
@@ -231,6 +239,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
     if !(has_layers && (request.awaits_expiry() || is_withheld)) {
         final_override_reason(&effect, caller).map_or(Ok(()), reject)?;
     }
+
     if request.awaits_expiry() {
         // The temporary values were approved only until their expiry, so no newer rule may keep them from ending.
         return Ok(Some(effect));
@@ -239,6 +248,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
         let restored = edit.new_values().map(|(key, _)| key);
         check_restored_keys(context, &request.namespace, restored, index, time)?;
     }
+
     let cluster = context.cluster()?;
     let required = request.required_approvals_for(&effect, cluster);
     if required > request.required_approvals {
@@ -248,6 +258,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
         let name = strictest.map_or_else(stored_text::unnamed_namespace, |view| path_or_placeholder(view, caller));
         reject(stored_text::needs_more_approvals_in(&name))?;
     }
+
     let new_rule = if cluster.has(Feature::CurrentRules) {
         let is_met =
             |rule| request.requirements.contains(rule) || meets_rule(request, lineage, &cluster.identity, rule);
@@ -268,6 +279,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
         };
         reject(stored_text::new_approver_rule_in(&name))?;
     }
+
     for view in effect.protected_views(cluster) {
         if request.undo_deadline(view.workflow().effective_max_undo_window()) <= Some(context.time) {
             let name = path_or_placeholder(view, caller);
@@ -358,11 +370,13 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     if request.undone.as_ref().is_some_and(|undone| undone.by == principal) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(undo.request))));
     }
+
     let with_window = with_applicable_window(context, &undo)?;
     check_undo_available(context, &with_window, lineage)?;
     let caller = undo.caller.as_ref().map(|(caller, _)| *caller);
     let effect = check_undo_effect(context, &with_window, lineage, caller, undo.verdict)?;
     let effect = effect.as_ref();
+
     let is_exact = is_exact_restore(context, request, lineage, effect)?;
     let views = undo.verdict.and_then(|verdict| verdict.views.as_ref());
     let target = ValidationTarget::for_request(context, request, lineage, effect)?;
@@ -371,6 +385,7 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     } else {
         check_schemas(context, &target, undo.verdict)?;
     }
+
     let mut event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, &principal, &request.namespace);
     if let Some((caller, groups)) = &undo.caller {
         event = event.caller(caller, groups.clone());
@@ -380,6 +395,7 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
         .for_request(request)
         .limit_set(changes.len())
         .comment(undo.comment.clone());
+
     let mut journal = Journal::new(context);
     // Before cluster version 3, an exact restore may store a secret in plain text, so keep allowing that there.
     let allows_plain = is_exact && effect.is_none();
@@ -399,12 +415,14 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
         )?;
         journal.record_event(event.clone().for_change(requested, position).change(change));
     }
+
     journal.index_for_descendants(effect);
     if changes.is_empty() {
         journal.record_event(covered_ending_event(context, &undo, &principal));
     } else {
         journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
     }
+
     let request = Box::new(PublishRequest {
         undone: Some(Box::new(UndoRecord {
             by: principal,

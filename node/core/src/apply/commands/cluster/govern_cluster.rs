@@ -36,6 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
     if let Some(pending) = request::pending_outcome(context, last_request, &command.stamp)? {
         return Ok(StateUpdate::unchanged(pending));
     }
+
     context.verify_stamp(&command.stamp, |statement| &statement.cluster_id)?;
     let (statement, desired) = (&command.stamp.statement, &command.governance);
     let root = NamespacePath::root();
@@ -45,6 +46,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         &statement.governance_digest,
         &desired.digest(),
     )?;
+
     let lineage = context.lineage(&root)?;
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     let caller = context.stamped_caller(&statement.user, &command.stamp.key_id)?;
@@ -54,6 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
     if statement.previous != cluster.governance_stamp && !carries_known_edit {
         Err(Rejection::StaleGovernanceStamp)?;
     }
+
     let before = ClusterGovernance::in_force(cluster, current);
     let desired = &ClusterGovernance {
         identity: identity::resolve_desired(context, &desired.identity)?,
@@ -64,6 +67,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
     if reverts_newer_change(statement.time, desired, &before, cluster, current) {
         Err(Rejection::StaleGovernanceStamp)?;
     }
+
     let mut journal = Journal::new(context);
     let earlier_loosenings = request::ungranted_loosenings(context, last_request)?;
     request::withdraw_replaced_request(context, &mut journal, last_request, &caller)?;
@@ -81,6 +85,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         loosens: Loosening::summarize(&loosened).into(),
         loosened: Loosening::assign_authors(loosened, &earlier_loosenings, &caller.principal_and_login()),
     };
+
+    // A loosening goes into a request, but root admins who are dropped may lose their role before it is approved.
     if !change.loosened.is_empty() {
         let lineage = [revoke_root_admins(context, &mut journal, &caller, current, desired)?];
         let options = request::RequestOptions {
@@ -90,6 +96,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         let change = GovernanceChange::Cluster(change);
         return request::open_governance_request_with(context, journal, &caller, &lineage, change, options);
     }
+
     let enacted = enact::apply_cluster_governance(context, &mut journal, current, caller.principal(), &change)?;
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let event = AuditEventBuilder::new(enacted.action, caller.principal(), &root).caller(&caller, groups);

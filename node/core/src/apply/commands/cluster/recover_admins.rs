@@ -32,12 +32,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
     let (identity, path) = (&context.cluster()?.identity, NamespacePath::root());
     let lineage = context.existing_lineage(&path)?;
     let root = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+
     check_length("reason", Some(&command.reason), RecoverAdmins::MAX_REASON_BYTES)?;
     let people = People::at_version_of(context.cluster()?);
     if let Some(machine) = command.admins.iter().find(|it| people.count([*it]) == 0) {
         let detail = format!("{machine} cannot approve; name a person, not a machine or an alias");
         Err(invalid_field("admins", detail))?;
     }
+
+    // If the cluster has an owner, a single named person succeeds them. Otherwise the admins are only added.
     let mut settings = root.settings.clone();
     let admins = settings.governance.roles.entry(Role::Admin).or_default();
     let is_succession =
@@ -50,12 +53,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
         admins.retain(|admin| !identity.is_owner(admin));
     }
     admins.extend(command.admins.iter().cloned());
+
     let next_identity = Identity {
         owner: successor.or(identity.owner.as_ref()).cloned(),
         ..identity.clone()
     };
     check_root_admins("admins", &*admins, &next_identity)?;
     check_settings(context, &settings)?;
+
     let fields = root.settings.differing_fields(&settings);
     if fields.is_empty() {
         Err(invalid_field("admins", "they are admins of / already"))?;
@@ -66,6 +71,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
     if let Some(same) = earlier.find(|it| it.settings_change().is_some_and(|change| change.scope == scope)) {
         return Ok(StateUpdate::unchanged(pending_outcome_of(same)));
     }
+
     let loosened = find_loosenings(context, root, &settings, &[])?;
     let changes = Loosening::summarize(&loosened).with_clause(successor.map(stored_text::replaces_owner));
     let change = SettingsChange {
@@ -77,6 +83,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdm
         loosened: Loosening::assign_authors(loosened, &[], &BTreeSet::new()),
         scope,
     };
+
     let nodes = Caller {
         actor: Actor::new(Principal::nodes()),
         login: Principal::nodes(),

@@ -36,6 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
         );
         Err(invalid_field("keptIndex", detail))?;
     }
+
     let recovery = Recovery {
         from: lost_cluster.cluster_id.clone(),
         cause: command.cause,
@@ -43,6 +44,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
         at_index: context.position.index,
         at: context.time,
     };
+
     let operator = Principal::operator();
     let mut journal = Journal::new(context);
     let comment = match recovery.cause {
@@ -51,6 +53,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
     };
     let event = AuditEventBuilder::new(AuditAction::ClusterRecovered, &operator, &NamespacePath::root());
     journal.record_event(event.comment(comment));
+
     add_stamp_keys(context, &mut journal, &command.stamp_keys)?;
     withdraw_open_requests(context, &mut journal)?;
     let root = revoke_undeclared_roles(context, &mut journal, command)?;
@@ -62,6 +65,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
         recoveries,
         ..lost_cluster.clone()
     };
+
     // The state may be from before review was turned on.
     if cluster.identity.owner.is_some() && are_two_people(&command.root_admins, &cluster.identity) {
         turn_review_on(context, &mut journal, cluster, &root, command.root_admins.clone());

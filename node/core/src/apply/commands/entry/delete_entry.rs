@@ -20,12 +20,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
     authorize(&caller.actor, Action::Publish, &lineage, &command.namespace)?;
     check_channel(&lineage, &caller, true)?;
     check_no_approval_needed(&lineage, &command.namespace, &command.key)?;
+
     let live = context.live_head(&command.namespace, &command.key)?;
     check_precondition(command.expected, live_digest(live.as_ref()))?;
     let live = live.ok_or_else(|| Rejection::KeyNotFound {
         namespace: command.namespace.clone(),
         key: command.key.clone(),
     })?;
+
     let edit = Edit::single_value(&command.key, None);
     let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
     check_effect_needs_no_approval(context, effect.as_ref(), &caller)?;
@@ -36,6 +38,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
         effect: effect.as_ref(),
     };
     let rules = check_verdict(context, &target, command.verdict.as_ref())?;
+
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,

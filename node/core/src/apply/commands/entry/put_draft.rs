@@ -24,6 +24,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::EditDraft, &lineage, &command.namespace)?;
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
+
     let current = context.draft(&command.namespace, &command.key)?;
     let previous_digest = current.as_ref().map(Draft::digest);
     check_precondition(command.expected, previous_digest)?;
@@ -35,6 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
             key: command.key.clone(),
         })?;
     }
+
     let (author, mut contributors) = match current {
         Some(draft) => (draft.author, draft.contributors),
         None => (caller.principal().clone(), BTreeSet::new()),
@@ -48,6 +50,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
             format!("{limit} people have written to it; delete the draft and create a new one"),
         ))?;
     }
+
     let draft = Draft {
         namespace: command.namespace.clone(),
         key: command.key.clone(),
@@ -60,6 +63,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
         updated_by: caller.principal().clone(),
         revision: context.position.index,
     };
+
     let change = AuditChange::from_digests(previous_digest, Some(draft.digest()));
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::EditDraft, &lineage);

@@ -36,6 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
     check_channel(&lineage, &caller, true)?;
     check_no_approval_needed(&lineage, &command.namespace, &command.key)?;
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
+
     let live = context.live_head(&command.namespace, &command.key)?;
     check_precondition(command.expected, live_digest(live.as_ref()))?;
     if let Some(live) = live.as_ref().filter(|live| live.digest == Some(command.value.digest()))
@@ -43,6 +44,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
     {
         return Ok(StateUpdate::unchanged(written_outcome(live)));
     }
+
     check_not_final(context, &lineage, &command.key)?;
     let edit = Edit::single_value(&command.key, Some(&command.value));
     let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
@@ -55,6 +57,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
     };
     let rules = check_verdict(context, &target, command.verdict.as_ref())?;
     check_protected(&rules, &command.key, &command.value)?;
+
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,

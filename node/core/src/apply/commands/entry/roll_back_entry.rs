@@ -29,6 +29,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Rollback, &lineage, &command.namespace)?;
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
+
     let mut is_instant = instant_rollback::is_enabled_for(&command.key, &lineage);
     let mut effect = None;
     // A version that is no longer retained is rejected below.
@@ -41,6 +42,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         is_instant = instant_rollback::is_instant(&version, &lineage, effect.as_ref(), context.cluster()?);
     }
     check_channel(&lineage, &caller, is_instant || can_channel_manage(&lineage, &caller))?;
+
     if !is_instant {
         let submission = Submission {
             id: new_request_id(context)?,
@@ -55,6 +57,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         };
         return open_request(context, submission);
     }
+
     let live = context.live_head(&command.namespace, &command.key)?;
     let (namespace, key) = (&command.namespace, &command.key);
     let restored = load_rollback_target(context, namespace, key, live.as_ref(), command.to_version)?;
@@ -69,6 +72,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         check_not_final(context, &lineage, &command.key)?;
         check_protected(&rules, &command.key, value)?;
     }
+
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,

@@ -26,6 +26,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
     if path.is_root() {
         Err(invalid_field("path", "/ cannot be deleted"))?;
     }
+
     let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     check_revision(&path.to_string(), namespace.revision, command.expected_revision)?;
     if let Some(claim) = &namespace.claim {
@@ -34,6 +35,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
             owner: claim.to_string(),
         })?;
     }
+
+    // An earlier request for this deletion does not count as an occupant.
     let open = open_settings_requests(context, path)?;
     let earlier = open.iter().find(|request| request.deletes_namespace());
     if let Some(occupant) = deletion::find_occupant(context, Some(&caller.actor), path, earlier.map(|it| &it.id))? {
@@ -45,6 +48,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
     if let Some(earlier) = earlier {
         return Ok(StateUpdate::unchanged(pending_outcome_of(earlier)));
     }
+
     let loosened = deletion::find_loosenings(context, &lineage)?;
     let mut journal = Journal::new(context);
     if loosened.is_empty() {
@@ -54,12 +58,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
         journal.record_event(event.caller(&caller, groups).change(audit.change));
         return Ok(journal.finish(Outcome::NamespaceDeleted { path: path.clone() }));
     }
+
     if !context.has(Feature::ComposableSettings) {
         let loosened = Loosening::summarize(&loosened);
         Err(rules::loosening_needs_approval(format!(
             "{loosened}, if {path} is deleted; request that change first, then delete it"
         )))?;
     }
+
     let loosened = [vec![Loosening::new(stored_text::namespace_deleted(path))], loosened].concat();
     let change = SettingsChange {
         settings: NamespaceSettings::from_governance(Governance {

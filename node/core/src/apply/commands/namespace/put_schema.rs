@@ -21,6 +21,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
     check_schema_length(context, "schema", &command.text)?;
     let lineage = context.lineage(&owner)?;
     authorize(&caller.actor, Action::Govern, &lineage, &owner)?;
+
     let last_revision = context
         .view
         .last_schema_revision(&command.path)
@@ -32,6 +33,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
         previous_revision.unwrap_or(0),
         command.expected_revision,
     )?;
+
     let reference = |revision| SchemaReference {
         path: command.path.clone(),
         revision,
@@ -44,6 +46,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
         return Ok(StateUpdate::unchanged(stored_outcome(last_revision)));
     }
     check_schema_references(context, &caller.actor, &command.text)?;
+
     let change = AuditChange {
         previous_version: previous_revision,
         new_version: Some(last_revision + 1),
@@ -53,6 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
         undoes: None,
     };
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
+
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::SchemaStored, caller.principal(), &command.path);
     journal.record_event(event.caller(&caller, groups).change(change));

@@ -22,6 +22,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     let namespace = context.namespace(path)?.ok_or_else(|| Rejection::NamespaceNotFound {
         namespace: path.to_string(),
     })?;
+
     let mut journal = Journal::new(context);
     let last_request = namespace.governance_request.as_ref().map(|id| context.load_request(id));
     let is_own = |request: &PublishRequest| request.releasable_claim(version) == Some(&command.claim);
@@ -35,6 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
             request,
         );
     }
+
     match (&namespace.claim, &withdrawn) {
         (None, None) => return Ok(StateUpdate::unchanged(outcome)),
         // The object's claim was still waiting for approval.
@@ -43,18 +45,21 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
             kubernetes_namespace: claim.kubernetes_namespace.clone(),
             name: claim.name.clone(),
         }),
+        // Another object has the path, so only this object's request is withdrawn.
         (Some(_), Some(_)) => return Ok(journal.finish(outcome)),
         (Some(claim), None) => Err(Rejection::PathClaimed {
             path: path.clone(),
             owner: claim.to_string(),
         })?,
     }
+
     let withdrawn = withdrawn.as_ref().map(|request| &request.id);
     if namespace.settings.governance.goes_with_object && is_deletable(context, path, withdrawn)? {
         let audit = deletion::write_deletion(context, &mut journal, &namespace);
         journal.record_event(AuditEventBuilder::new(audit.action, &Principal::operator(), path).change(audit.change));
         return Ok(journal.finish(outcome));
     }
+
     if namespace.claim.is_none() {
         return Ok(journal.finish(outcome));
     }

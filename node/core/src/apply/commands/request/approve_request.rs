@@ -28,6 +28,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     }
     review.check_approver()?;
     review.check_not_dismissed(&command.review)?;
+
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
     if let Some(note) = stale_reason(context, &review.request, effect)? {
@@ -35,6 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         check_request_reveals_settled_values(context, &review.request, &review.lineage)?;
         return Ok(supersede_request(context, review, note));
     }
+
     if let Some(effect) = effect {
         // The step keeps only the groups that the request's rules name, so it needs the current rules.
         review.request.raise_review_rules(effect, context.cluster()?);
@@ -48,6 +50,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         lineage,
         ..
     } = review;
+
     let is_by_machine = approval.is_by_machine;
     // Audit verifiers accept an activation only if a person's approval made the standby change available.
     let awaits_person = is_by_machine && request.is_standby() && request.state == RequestState::PendingReview;
@@ -56,6 +59,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     if awaits_person {
         request.state = RequestState::PendingReview;
     }
+
     let mut journal = Journal::new(context);
     // Audit verifiers count every `request.approved` event as a person's approval, so a machine's needs another action.
     let (action, comment) = if is_by_machine {
@@ -69,6 +73,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let event = AuditEventBuilder::new(action, reviewer.principal(), &request.namespace);
     journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
+
     let approved = Approved {
         request,
         lineage: &lineage,

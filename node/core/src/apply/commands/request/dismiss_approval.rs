@@ -27,6 +27,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DismissApp
         command.comment.as_deref(),
         ReviewStatement::MAX_COMMENT_BYTES,
     )?;
+
     let identity = &context.cluster()?.identity;
     let (person, action) = (identity.resolve_person(&command.approver), review_action(&request));
     if person != *caller.principal() && !can_review(&request, &lineage, &caller.actor) {
@@ -39,12 +40,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DismissApp
     if request.state.is_final() {
         Err(Rejection::RequestNotPending { state: request.state })?;
     }
+
+    // An author of an unreviewed request has no approval to dismiss, so the request loses its exemption instead.
     let is_exempt_author = context.has(Feature::UnreviewedAuthors)
         && request.is_unreviewed()
         && resolved_contributors(&request, identity).contains(&person);
     if is_exempt_author {
         request.require_review(identity);
     }
+
     let (mut has_approved, mut is_changed) = (is_exempt_author, is_exempt_author);
     for step in &mut request.steps {
         if step.kind == StepKind::Approved && resolve_step_authors(identity, step).contains(&person) {
@@ -59,6 +63,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DismissApp
     if !is_changed {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
+
     let dismissal = stored_text::approval_dismissed(&name_in_event(context, &person));
     let event = AuditEventBuilder::new(AuditAction::RequestCommented, caller.principal(), &request.namespace)
         .caller(&caller, granting_groups(&caller.actor, action, &lineage))
@@ -66,6 +71,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DismissApp
         .comment(dismissal.followed_by(StoredText::comment_of(command).as_ref()));
     let mut journal = Journal::new(context);
     journal.record_event(event);
+
     if request.state == RequestState::Approved {
         reopen_if_unapproved(context, &mut journal, &mut request, &lineage, None)?;
     }

@@ -18,6 +18,7 @@ use crate::value::ConfigValue;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenRequest) -> ApplyResult<StateUpdate, V> {
     let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
+
     let lacks_value = |change: &KeyChangeRef<'_>| {
         change.operation == Operation::Put && change.value.is_none() && change.draft.is_none()
     };
@@ -33,6 +34,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
         namespace_ref: command.namespace.to_string(),
         ..command.spec.clone()
     };
+
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Submit, &lineage, &command.namespace)?;
     // Clients use a dry run over HTTP to check a change that they will submit through Kubernetes.
@@ -43,6 +45,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
         check_key_is_not_namespace(context, &command.namespace, key)?;
     }
     check_resubmitted(context, command)?;
+
     let submission = Submission {
         id: new_request_id(context)?,
         object: None,

@@ -20,6 +20,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     if review.has_step_by_reviewer(StepKind::Published) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
+
     review.check_publisher()?;
     authorize(
         &review.reviewer.actor,
@@ -28,6 +29,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         &review.request.namespace,
     )?;
     review.check_not_held(context)?;
+
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
     check_not_frozen(context, Some(&review.request), effect, &review.reviewer)?;
@@ -36,6 +38,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         check_request_reveals_settled_values(context, &review.request, &review.lineage)?;
         return Ok(supersede_request(context, review, note));
     }
+
     let Review {
         mut request,
         reviewer,
@@ -45,6 +48,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     } = review;
     let approvers = require_approvals(context, &mut request, &lineage, effect)?;
     check_reading_is_recent(context, &request, &lineage)?;
+
     let mut journal = Journal::new(context);
     let publication = Publication {
         request: &mut request,

@@ -82,6 +82,7 @@ fn publish_if_due<V: StateView>(
     let verdict = command.verdict.as_ref();
     let effect = effect_of_request(context, &request, lineage, verdict)?;
     let effect = effect.as_ref();
+
     let is_frozen = is_frozen(context, &request, effect)?;
     if let Some(frozen) = effect.filter(|_| is_frozen) {
         // Only the verdict may show that the request affects the frozen namespace. Record that in the request, so that
@@ -92,6 +93,7 @@ fn publish_if_due<V: StateView>(
         journal.put_all((request != before).then(|| Change::PutRequest(Box::new(request.clone()))));
         return Ok(journal.finish(Outcome::Request(Box::new(request))));
     }
+
     let is_manual = request.spec().is_some()
         && !request.is_instant_rollback()
         && effective_workflow(iter_lineage(lineage)).waits_for_publisher();
@@ -102,6 +104,7 @@ fn publish_if_due<V: StateView>(
     if let Some(note) = stale_reason(context, &request, effect)? {
         return supersede_held(context, request, lineage, &note);
     }
+
     let approvers = require_approvals(context, &mut request, lineage, effect)?;
     let publisher = approvers.last().unwrap_or(&request.requested_by).clone();
     let mut journal = Journal::new(context);

@@ -25,6 +25,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     if review.has_step_by_reviewer(StepKind::Rejected) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
+
     review.check_rejecter()?;
     if review.is_for_machine_rule()
         && review
@@ -37,6 +38,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
             "a machine must say why it rejects; give the output of its check",
         ))?;
     }
+
     let rejection = review.to_step(context, StepKind::Rejected);
     let groups = rejection.groups.clone();
     let Review {
@@ -48,10 +50,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     } = review;
     request.state = RequestState::Rejected;
     request.steps.push(rejection);
+
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestRejected, reviewer.principal(), &request.namespace);
     journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Rejected)?;
+
     // Otherwise, submitting the manifest again would have its pull requests overrule the rejection.
     let namespace = lineage.first().filter(|_| request.spec().is_some());
     if let Some(namespace) = namespace.and_then(|namespace| namespace.expire_pull_requests(context.time)) {
@@ -61,6 +65,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         journal.put(Change::PutNamespace(Box::new(by_value.unwrap_or(namespace))));
         supersede_copies(context, &mut journal, &request, &lineage)?;
     }
+
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

@@ -35,6 +35,7 @@ pub(crate) fn apply<V: StateView>(
         }
     };
     check_length("check", Some(reason), PullRequestCheck::MAX_MESSAGE_BYTES)?;
+
     let lineage = context.existing_lineage(&stored.namespace)?;
     let identity = &context.cluster()?.identity;
     let refuses_namesakes = context.has(Feature::Namesakes);
@@ -54,16 +55,19 @@ pub(crate) fn apply<V: StateView>(
         }
         None => command.check.clone(),
     };
+
     let check = keep_extra_approval_after_undo(context, &stored, check)?;
     if current_evidence(&stored, &lineage, identity).is_some() || stored.pull_request_check.as_deref() == Some(&check) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
     }
+
     let mut request = stored.clone();
     if stored.evidence().is_some_and(|evidence| !evidence.is_by_content()) {
         // The evidence no longer counts, but the authors that it names still wrote the change.
         request.contributors.extend(resolved_contributors(&stored, identity));
     }
     request.pull_request_check = Some(Box::new(check));
+
     let mut journal = Journal::new(context);
     let [before, after] = [&stored, &request].map(|it| {
         let fallback = it.fallback().filter(|_| has_human_writers(it, &lineage, identity));
@@ -76,6 +80,7 @@ pub(crate) fn apply<V: StateView>(
         let note = stored_text::written_by_people();
         journal.record_event(event.for_request(&audited).comment(note));
     }
+
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
@@ -113,6 +118,7 @@ fn attribute(
         writers: BTreeSet::new(),
         source,
     };
+
     let mut known = request.fallback().cloned();
     if let Some(evidence) = request.evidence().filter(|evidence| evidence.is_by_content()) {
         for pull in &evidence.pull_requests {
@@ -120,6 +126,8 @@ fn attribute(
             known.contributors.extend(pull.record.contributors.iter().cloned());
         }
     }
+
+    // What the leader found counts only if the source and its forge have not changed since.
     let current = lineage.first().and_then(|own| own.pull_request_source(identity));
     if let Some((found, (source, forge))) = found.zip(current)
         && found.source == source.digest(forge)
@@ -145,5 +153,6 @@ fn attribute(
         known.contributors.extend(contributors);
         (known.writers, known.source) = (writers, found.source);
     }
+
     known.filter(|known| !known.contributors.is_empty())
 }

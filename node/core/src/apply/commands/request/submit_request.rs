@@ -72,6 +72,7 @@ pub(crate) fn apply_as<V: StateView>(
         RequestSpec::MAX_VALUE_BYTES
     };
     check_spec(&command.spec, max_value_bytes)?;
+
     let path = claimed_path(context, command)?;
     let lineage = context.lineage(&path)?;
     let statement = &command.requester.statement;
@@ -80,6 +81,7 @@ pub(crate) fn apply_as<V: StateView>(
     for key in command.spec.keys() {
         check_key_is_not_namespace(context, &path, key)?;
     }
+
     let set = ConfigSetName::of_submission(context, statement);
     let last_edit = set.map(|set| set.unpublished_edit(context, &path)).transpose()?;
     let submission = Submission {
@@ -97,6 +99,7 @@ pub(crate) fn apply_as<V: StateView>(
         resubmits: last_edit.flatten(),
         verdict: command.verdict.as_ref(),
     };
+
     let mut update = open_request(context, submission)?;
     update.changes.push(Change::PutNonce {
         nonce: statement.nonce.clone(),

@@ -24,6 +24,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
     check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
     let request = context.load_request(&command.request_id)?;
     check_digest_matches(request.digest, *digest)?;
+
     if request.activates().is_some() && context.has(Feature::UnsettledChanges) {
         Err(undo_unavailable(
             "an activation is never undone automatically; a reviewer can end it",
@@ -38,6 +39,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
             "it changed {own}, and the rollout that failed belongs to {namespace}"
         )))?;
     }
+
     let lineage = context.existing_lineage(namespace)?;
     check_is_monitored(context, &lineage, namespace)?;
     if !request.spec().is_some_and(|spec| spec.terms.auto_undo) {
@@ -46,6 +48,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
             check_restores_no_secret(context, namespace, change.key, change.base_version, verdict)?;
         }
     }
+
     let input = UndoInput {
         request,
         lineage: &lineage,

@@ -38,11 +38,13 @@ pub(crate) fn apply<V: StateView>(
         Err(Rejection::RequestNotPending { state: stored.state })?;
     }
     check_digest_matches(stored.digest, command.digest)?;
+
     let mut lineage = context.existing_lineage(&stored.namespace)?;
     let pinned = pin_ids(context, &lineage, command)?;
     if stored.state == RequestState::Approved {
         return recheck_approved(context, stored, &lineage, command);
     }
+
     // Publishing writes the namespace again, from the lineage.
     if let Some((own, pinned)) = lineage.first_mut().zip(pinned.clone()) {
         *own = Arc::new(pinned);
@@ -53,6 +55,7 @@ pub(crate) fn apply<V: StateView>(
         Err(not_covered(reason))?;
     }
     let mut evidence = build_evidence(context, &stored, &lineage, command)?;
+
     // A new reading of the teams is no reason to record the same evidence again.
     let read_at = std::mem::replace(
         &mut evidence.teams_read_at,
@@ -67,8 +70,10 @@ pub(crate) fn apply<V: StateView>(
     if request == stored {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
     }
+
     evidence.teams_read_at = read_at;
     request.pull_request_check = Some(Box::new(PullRequestCheck::Verified(evidence.clone())));
+
     let mut journal = Journal::new(context);
     journal.put_all(pinned.map(Box::new).map(Change::PutNamespace));
     let event = AuditEventBuilder::new(AuditAction::RequestApproved, &Principal::nodes(), &request.namespace);
@@ -80,6 +85,7 @@ pub(crate) fn apply<V: StateView>(
             journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
         }
     }
+
     let approved = Approved {
         request,
         lineage: &lineage,
@@ -130,10 +136,12 @@ fn recheck_teams<V: StateView>(
     else {
         Err(not_covered("the members of the forge's teams were not read"))?
     };
+
     for pull in &mut evidence.pull_requests {
         pull.drop_leavers(|login| directory.groups_of(forge, login));
     }
     let has_leavers = request.evidence() != Some(&evidence);
+
     if request.is_held && !has_leavers {
         let held = PublishHeld {
             request_id: request.id.clone(),
@@ -145,8 +153,10 @@ fn recheck_teams<V: StateView>(
     if age < RENEWAL_MS && !has_leavers {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
+
     evidence.teams_read_at = Some(context.time);
     request.pull_request_check = Some(Box::new(PullRequestCheck::Verified(evidence.clone())));
+
     let mut journal = Journal::new(context);
     if has_leavers {
         let event = AuditEventBuilder::new(AuditAction::RequestApproved, &Principal::nodes(), &request.namespace);
@@ -201,6 +211,7 @@ fn build_evidence<V: StateView>(
         .pull_request_source(identity)
         .filter(|(source, forge)| source.digest(forge) == command.source)
         .ok_or_else(|| not_covered("workflow.pullRequests or its forge has changed"))?;
+
     let baseline = load_baseline(context, request, lineage)?;
     let pulls = command.pull_requests.iter();
     let candidates: Vec<_> = pulls.map(|pull| (pull.merged_at, &pull.change)).collect();
@@ -211,6 +222,7 @@ fn build_evidence<V: StateView>(
             "the change comes from {count} pull requests, and must come from 1 to {MAX_PULL_REQUESTS}"
         )))?;
     }
+
     let reviews = ReviewContext {
         request,
         lineage,
@@ -220,6 +232,7 @@ fn build_evidence<V: StateView>(
         directory: command.directory.as_ref(),
         refuses_namesakes: context.has(Feature::Namesakes),
     };
+
     let mut pull_requests = Vec::new();
     for (index, pull) in command.pull_requests.iter().enumerate() {
         let Some(keys) = coverage.remove(&index) else { continue };
@@ -239,6 +252,7 @@ fn build_evidence<V: StateView>(
         }
         pull_requests.push(reviews.evaluate(pull, keys).map_err(not_covered)?);
     }
+
     pull_requests.sort_by_key(|pull| (pull.record.merged_at, pull.record.number));
     Ok(Evidence {
         source: command.source,

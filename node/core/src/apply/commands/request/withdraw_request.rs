@@ -46,6 +46,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
             (Some(caller), StoredText::comment_of(review))
         }
     };
+
     match request.state {
         RequestState::PendingReview | RequestState::Approved => {}
         RequestState::Withdrawn => return Ok(unchanged_update(request)),
@@ -58,6 +59,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
             WithdrawCause::ByRequester(_) | WithdrawCause::ByActor(_) => Err(Rejection::RequestNotPending { state })?,
         },
     }
+
     let mut journal = Journal::new(context);
     let comment = comment.map(|text| match &caller {
         Some(author) => text_in_event(context, author.principal(), text),

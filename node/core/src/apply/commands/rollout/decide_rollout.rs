@@ -146,6 +146,7 @@ fn choose_move<V: StateView>(
     let with_extensions = |named: &HeldChange| {
         rollout.indexes(|other| other.is_activation() && other.state == named.state && other.shares_key_with(named))
     };
+
     if let Some(change) = named.filter(|change| change.has_failed()) {
         if let Some(reached) = &change.kept_by {
             let position = moving.plan.position(reached.stage.as_deref()).unwrap_or(0);
@@ -159,6 +160,8 @@ fn choose_move<V: StateView>(
             Err(Unsettled::in_rollout(path, change).refuse("only a retry starts a failed change"))?;
         }
     }
+
+    // Unless it retries or names a change that is not running, a promotion moves the attempt that is under way.
     if let Some(position) = moving
         .position()
         .filter(|_| !is_retry && named.is_none_or(HeldChange::is_running))
@@ -174,6 +177,8 @@ fn choose_move<V: StateView>(
             },
         );
     }
+
+    // Only an urgent change may start while another is running.
     let overtakes = named.is_some_and(|change| change.is_urgent && (change.is_queued() || change.has_failed()));
     if let Some(running) = rollout
         .changes
@@ -186,6 +191,7 @@ fn choose_move<V: StateView>(
     if is_retry && named.is_none() && moving.context.has(Feature::LastingFailures) {
         check_retries_no_replaced_change(rollout, path)?;
     }
+
     let choice = Choice {
         is_retry,
         is_manual: true,
@@ -233,6 +239,8 @@ fn promote<V: StateView>(
         } => (activations.clone(), !has_soaked || next(*position) > position + 1),
         Move::Start(changes) => (changes.clone(), is_full),
     };
+
+    // Skipping a soak takes two people, unless the owner asks. The first one's promotion is only recorded.
     let mut promoters = vec![name_in_event(context, caller.principal())];
     if skips_soak && !context.cluster()?.identity.is_owner(&caller.login) {
         let identity = &context.cluster()?.identity;
@@ -256,6 +264,7 @@ fn promote<V: StateView>(
         };
         promoters.insert(0, name_in_event(context, &first));
     }
+
     moving.note_decided(&changes);
     let moved = match chosen {
         Move::Advance(position) => moving.enter_stage(next(position)),

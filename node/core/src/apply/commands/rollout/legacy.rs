@@ -60,6 +60,8 @@ pub(super) fn promote<V: StateView>(
             is_full,
         ),
     };
+
+    // Skipping a soak takes two people. The first one's promotion is only recorded.
     let mut promoters = vec![caller.principal().to_string()];
     if skips_soak {
         let identity = &context.cluster()?.identity;
@@ -81,6 +83,7 @@ pub(super) fn promote<V: StateView>(
         };
         promoters.insert(0, first.by.to_string());
     }
+
     let moved = match position {
         Some(at) if is_full && at < bake => moving.enter_stage(bake),
         Some(at) => moving.enter_stage(at + 1),
@@ -100,6 +103,7 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
             let Some(mut rollout) = descendant.active_rollout().cloned() else {
                 continue;
             };
+
             let is_failing = |own: &HeldChange| {
                 let mut running = self.rollout.changes.iter().filter(|it| it.is_running());
                 running.any(|it| it.overlaps(&own.namespace, own.first_index, own.index))
@@ -111,6 +115,7 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
             for own in rollout.changes.iter_mut().filter(|own| is_failing(own)) {
                 own.state = HeldState::Queued;
             }
+
             // A descendant that has finished its own bake gives them up too.
             for change in self.rollout.changes.iter().filter(|it| it.is_running()) {
                 let is_listed = |own: &HeldChange| change.overlaps(&own.namespace, own.first_index, own.index);
@@ -129,10 +134,12 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
                     rollout.mark_switched(index);
                 }
             }
+
             if descendant.active_rollout() != Some(&rollout) {
                 self.stopped.push(put_rollout(&descendant, rollout));
             }
         }
+
         let description = stored_text::holding_back(&self.describe(&self.rollout.running()), cause);
         self.rollout.stop(&HeldState::Failed(cause.to_string()), index);
         Ok(description)

@@ -34,11 +34,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
     if let RolloutStep::Adopt { up_to } = command.step {
         return adopt(context, &command.namespace, up_to);
     }
+
     let mut moving = MovingRollout::load(context, &command.namespace)?.with_validated(command.batch.as_ref());
     moving.check_revision(command.revision)?;
     let index = context.position.index;
     let position = moving.position().ok_or_else(|| refuse("no change is being rolled out"));
     let cause = StoredText::text_of(&command.step);
+
     let description = match &command.step {
         RolloutStep::Start if position.is_ok() && command.batch.is_none() => {
             Err(refuse("an earlier change is still being rolled out"))?
@@ -65,6 +67,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             }
             moving.enter_stage(position + 1)
         }
+
         RolloutStep::Fail { .. } => {
             check_length("cause", Some(cause.as_str()), ReviewStatement::MAX_COMMENT_BYTES)?;
             position?;
@@ -84,6 +87,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             moving.rollout.step_back(index);
             stored_text::queued_again(&changes, &cause)
         }
+
         RolloutStep::Retry => retry(&mut moving)?,
         RolloutStep::AwaitPods { is_waiting } => {
             if let Some(attempt) = &mut moving.rollout.attempt {
@@ -113,6 +117,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         }
         RolloutStep::Record(_) | RolloutStep::Adopt { .. } => return moving.finish(None),
     };
+
     let event = AuditEventBuilder::new(
         AuditAction::NamespaceUpdated,
         &Principal::operator(),

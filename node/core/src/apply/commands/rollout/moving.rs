@@ -304,6 +304,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         if !self.decided.is_empty() {
             self.note_decided(&(changes | &repeats));
         }
+
         let mut listed = self.entries_at(&(changes | &repeats));
         if self.context.has(Feature::HiddenChanges) {
             // A descendant may serve the keys that a temporary change covers here.
@@ -316,6 +317,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             .iter()
             .filter(|change| stops_descendants && !change.is_activation())
             .collect();
+
         let mut history = History::new(self.context.view);
         let descendants = inheriting_descendants(self.context.view, &self.namespace.path);
         for descendant in descendants.map_err(ApplyError::Storage)? {
@@ -335,6 +337,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
                 self.stopped.push(put_rollout(&descendant, rollout));
             }
         }
+
         let description = stored_text::holding_back(&self.describe(changes), cause);
         self.rollout
             .withdraw(changes, &HeldState::Failed(cause.to_string()), index);
@@ -407,6 +410,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         if self.namespace.rollout_or_watch() == Some(&self.rollout) {
             return Ok(StateUpdate::unchanged(outcome));
         }
+
         let mut journal = Journal::new(self.context);
         if let Some((event, description)) = event {
             journal.record_event(event.comment(stored_text::rollout_moved(&description)));
@@ -414,6 +418,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
                 journal.enqueue_webhooks(self.context, &self.lineage, webhook)?;
             }
         }
+
         let path = &self.namespace.path;
         for ended in &self.ended {
             journal.put_all(outcome::mark_if_skipped(self.context, path, ended));
@@ -428,6 +433,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
                 journal.enqueue(self.context, deliveries)?;
             }
         }
+
         if self.context.has(Feature::LastingFailures) {
             let mut records = FailureRecords::new(self.context);
             for change in &self.failed {
@@ -436,6 +442,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             records.clear(path, &self.delivered).map_err(ApplyError::Storage)?;
             journal.put_all(records.into_rows());
         }
+
         journal.put(put_rollout(&self.namespace, self.rollout));
         journal.put_all(self.stopped);
         Ok(journal.finish(outcome))

@@ -42,6 +42,7 @@ pub(super) fn check_not_frozen<V: StateView>(
                 ),
             })
         };
+
         freeze_of(&moving.lineage).map_or(Ok(()), Err)?;
         for descendant in inheriting_descendants(context.view, &moving.namespace.path).map_err(ApplyError::Storage)? {
             let lineage = context.lineage(&descendant.path)?;

@@ -35,6 +35,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     check_length("cause", Some(&command.cause), ReviewStatement::MAX_COMMENT_BYTES)?;
     let lineage = context.existing_lineage(namespace)?;
     check_is_monitored(context, &lineage, namespace)?;
+
+    // The write may have been undone already, by the last version or beneath a temporary value.
     let last = load_retained_version(context, namespace, key, context.last_version(namespace, key)?)?;
     let first_undone = last.restores.map_or(last.number - 1, |restored| restored + 1);
     let entry = context.non_plain_entry(namespace, key)?;
@@ -42,6 +44,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     if is_undone_beneath || (last.is_undo_of_direct_write() && (first_undone..last.number).contains(&command.version)) {
         return Ok(StateUpdate::unchanged(written_outcome(&last.head())));
     }
+
     let workflow = effective_workflow(iter_lineage(&lineage));
     let mut window = workflow
         .auto_undo_window()
@@ -53,6 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
         key,
         command.version,
     )?;
+
     let written = load_retained_version(context, namespace, key, command.version)?;
     if !written.is_direct_write() {
         Err(undo_unavailable(format!(
@@ -60,6 +64,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
             written.number
         )))?;
     }
+
     if allows_late_undo(context, &lineage, written.position.index)? {
         window = workflow.effective_max_undo_window();
     }
@@ -68,6 +73,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     if context.time >= end {
         Err(undo_unavailable(format!("its undo window ended at {end}")))?;
     }
+
     let deploy = DeployRecord::of_version(context.view, &written).map_err(ApplyError::Storage)?;
     if let Some(deploy) = deploy
         && deploy.is_applied(context.view).map_err(ApplyError::Storage)?
@@ -76,6 +82,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
             "no rollout delivered this deploy; deploy the earlier content again",
         ))?;
     }
+
     take_back(context, &lineage, &written, &StoredText::text_of(command), verdict)
 }
 

@@ -26,6 +26,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
     let caller = context.authenticated_caller(&command.actor, scope)?;
     let lineage = context.existing_lineage(scope)?;
     authorize(&caller.actor, Action::Govern, &lineage, scope)?;
+
     let has_only_places = !targets.is_empty() && targets.iter().all(ErasureTarget::is_place);
     let limit = if has_only_places {
         Erasure::MAX_PLACES
@@ -35,6 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
     if !(1..=limit).contains(&targets.len()) {
         Err(invalid_field("targets", format!("name 1 to {limit}")))?;
     }
+
     let targets = without_empty_places(context.view, scope, targets).map_err(ApplyError::Storage)?;
     if targets.is_empty() {
         Err(invalid_field(
@@ -42,6 +44,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
             format!("in {scope} there is nothing to erase in these places; search again"),
         ))?;
     }
+
     let descriptions: Vec<_> = targets.iter().map(ErasureTarget::describe).collect();
     let mut resolver = Resolver {
         context,
@@ -55,6 +58,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
     };
     targets.iter().try_for_each(|target| resolver.add(target))?;
     let erasure = resolver.erasure;
+
     if erasure.values.len() > RequestSpec::MAX_KEYS {
         let detail = format!(
             "they have more than {} values; erase them in parts",
@@ -63,6 +67,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
         Err(invalid_field("targets", detail))?;
     }
     check_erasable(context, &erasure)?;
+
     if context.is_dry_run {
         return Ok(StateUpdate::unchanged(Outcome::ErasurePlanned(Box::new(erasure))));
     }
@@ -135,6 +140,7 @@ impl<V: StateView> Resolver<'_, '_, V> {
                 ))?,
             },
         };
+
         if is_found {
             return Ok(());
         }

@@ -61,6 +61,7 @@ pub(crate) fn check_new_approver_rules<V: StateView>(
     let Some(own) = lineage.first().filter(|_| cluster.has(Feature::CurrentRules)) else {
         return Ok(());
     };
+
     let stored = before.map_or(&[][..], |before| &before.review_rules.approvers);
     let rules = own.settings.governance.review_rules.approvers.iter().enumerate();
     for (index, rule) in rules.filter(|(_, rule)| !stored.contains(rule)) {
@@ -73,6 +74,8 @@ pub(crate) fn check_new_approver_rules<V: StateView>(
         {
             Err(invalid_field(&format!("workflow.approvers[{index}].keys"), cause))?;
         }
+
+        // A rule that nobody can meet here is still valid if the roles of a descendant can meet it.
         if can_be_met(rule, lineage, People::at_version_of(cluster)) {
             continue;
         }
@@ -82,6 +85,7 @@ pub(crate) fn check_new_approver_rules<V: StateView>(
             below.retain(|it| it.path.is_below(&own.path));
             is_met_below |= can_be_met(rule, &[&below, lineage].concat(), People::at_version_of(cluster));
         }
+
         if !is_met_below {
             let who = if rule.machines { "machines" } else { "people" };
             let role = rule.required_action().minimum_role();

@@ -31,6 +31,7 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow, cluster_version: u
         auto_undo: _,
         omitted: _,
     } = workflow;
+
     let limit = Workflow::MAX_APPROVERS;
     if channels.is_some_and(|channels| !channels.kubernetes && !channels.http) {
         Err(invalid_field(&format!("{field}.channels"), "at least one must be open"))?;
@@ -41,6 +42,7 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow, cluster_version: u
             "it must be 1 or more",
         ))?;
     }
+
     if max_undo_window > Some(Workflow::MAX_UNDO_WINDOW) {
         let detail = format!("it must be at most {}", Workflow::MAX_UNDO_WINDOW);
         Err(invalid_field(&format!("{field}.maxUndoWindow"), detail))?;
@@ -49,6 +51,7 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow, cluster_version: u
         let detail = stored_text::undo_window_too_long(workflow.effective_max_undo_window());
         return Err(Refusal::invalid_field(&format!("{field}.defaultUndoWindow"), detail));
     }
+
     let least = u8::from(!Feature::UnreviewedRequests.is_in(cluster_version));
     let field = format!("{field}.minApprovers");
     if !(least..=limit).contains(&min_approvers) {
@@ -115,10 +118,12 @@ fn check_workflow_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Resu
         // An ancestor sets only a default for this.
         auto_undo: _,
     } = own;
+
     for ancestor in iter_lineage(ancestors) {
         let Some(floor) = ancestor.own_workflow() else {
             continue;
         };
+
         if floor.require_approval && !require_approval {
             return Err(below_floor_rejection(
                 "workflow.requireApproval",
@@ -131,6 +136,7 @@ fn check_workflow_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Resu
             let min = floor.min_approvers.to_string();
             return Err(below_floor_rejection("workflow.minApprovers", &min, &ancestor.path));
         }
+
         if floor.publish == Some(PublishMode::Manual) && publish == Some(PublishMode::Automatic) {
             return Err(below_floor_rejection("workflow.publish", "manual", &ancestor.path));
         }
@@ -147,6 +153,7 @@ fn check_workflow_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Resu
         if floor.denies_warnings() && warnings == Some(WarningMode::Warn) {
             return Err(below_floor_rejection("workflow.warnings", "deny", &ancestor.path));
         }
+
         if let Some(max) = floor
             .max_keys_per_request
             .filter(|max| max_keys_per_request > Some(*max))
@@ -170,6 +177,7 @@ fn check_workflow_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Resu
                 ));
             }
         }
+
         let (Some(open), Some(requested)) = (floor.channels, channels) else {
             continue;
         };
@@ -246,6 +254,7 @@ pub(super) fn workflow_loosenings(
         // An effective workflow omits nothing.
         omitted: _,
     } = after;
+
     let (from, to) = (before.min_approvers, min_approvers);
     let is_unreviewed = before.require_approval && !require_approval;
     let is_automatic = before.waits_for_publisher() && !after.waits_for_publisher();
@@ -254,6 +263,7 @@ pub(super) fn workflow_loosenings(
     let max_keys = |workflow: Workflow| workflow.max_keys_per_request.map_or(usize::MAX, usize::from);
     let more_keys = max_keys_per_request.map_or_else(stored_text::max_keys_removed, stored_text::max_keys_raised);
     let undo_window = after.effective_max_undo_window();
+
     let looser = [
         (max_keys(after) > max_keys(before)).then_some(more_keys),
         is_unreviewed.then(stored_text::approval_turned_off),

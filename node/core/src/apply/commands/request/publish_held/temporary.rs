@@ -28,6 +28,8 @@ pub(super) fn expire<V: StateView>(
     let Some(end) = request.expires_at().filter(|end| *end <= context.time) else {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     };
+
+    // If the namespace is gone, or later changes have replaced every value for good, there is nothing to restore.
     let own = lineage.first().filter(|it| it.path == request.namespace);
     let is_deleted = own.is_none_or(|it| request.predates_namespace(it));
     let is_covered = request
@@ -44,6 +46,7 @@ pub(super) fn expire<V: StateView>(
         }));
         return report(context, request, lineage, note, None);
     }
+
     let undo = || {
         let input = UndoInput {
             request: request.clone(),
