@@ -182,11 +182,13 @@ impl ReaderLog {
             read.is_tls,
             read.wants_live,
         ));
+
         self.entries.get(&key).unwrap_or_else(|| {
             let (pod, pod_uid) = token.and_then(TokenPod::parse).map(|it| (it.name, it.uid)).unzip();
             let presence = self
                 .presences
                 .of(read.namespace, read.principal, pod_uid.as_deref(), read.address);
+
             let entry = Arc::new(ReaderEntry {
                 id: ReaderId {
                     namespace: read.namespace.clone(),
@@ -204,6 +206,7 @@ impl ReaderLog {
                 is_exempt: is_exempt(),
                 presence,
             });
+
             self.entries.insert(key, Arc::clone(&entry));
             entry
         })

@@ -140,6 +140,7 @@ impl Served {
             if rollout.enabled_at.is_none() || !rollout.scope.has_readers() {
                 continue;
             }
+
             let attempt = rollout.attempt.as_ref();
             let is_for_everyone = attempt.is_some_and(|it| it.is_for_everyone);
             let selected = attempt.filter(|attempt| application.is_some_and(|it| it.is_selected(attempt, namespace)));
@@ -147,6 +148,7 @@ impl Served {
                 (served.attempt, served.switched_at) = (attempt.id, served.switched_at.max(attempt.selected_at));
             }
             served.has_open_place = selected.is_none() && attempt.is_some_and(|attempt| attempt.awaits_pods);
+
             let mut held = 0;
             for change in &rollout.changes {
                 let mut has_everyone = change.is_paused() || (is_for_everyone && change.is_running());
@@ -162,6 +164,7 @@ impl Served {
                 }
                 held += usize::from(!has_everyone);
             }
+
             let name = match (application, selected) {
                 (Some(_), Some(_)) if !is_for_everyone => "canary",
                 (Some(_), _) if held > 0 => "held",

@@ -114,6 +114,7 @@ pub(crate) async fn serve_in_pool(
     } = listener;
     let mut overflow = OverflowConnections::default();
     let protocols = Arc::new(Protocols::new(STALL_TIMEOUT, windows));
+
     loop {
         let accepted = tokio::select! {
             accepted = socket.accept() => accepted,
@@ -127,6 +128,7 @@ pub(crate) async fn serve_in_pool(
                 continue;
             }
         };
+
         // A dual-stack socket reports IPv4 peers as ::ffff:a.b.c.d.
         let address = remote.ip().to_canonical();
         let local = stream.local_addr().ok().map(|local| local.ip().to_canonical());
@@ -134,6 +136,7 @@ pub(crate) async fn serve_in_pool(
         let connection = Connection::new(&pool, Peer { address, is_proxy });
         let is_over_limit = connection.is_over_limit();
         let (disconnect, evicted) = (disconnector.token(), connection.eviction_token().clone());
+
         let acceptor = tls.as_ref().map(|tls| TlsHandshake {
             port: name,
             acceptor: tls.load_full().into(),
@@ -148,6 +151,7 @@ pub(crate) async fn serve_in_pool(
             certificates: None,
             idle_timeout: if is_over_limit { OVERFLOW_TIMEOUT } else { IDLE_TIMEOUT },
         };
+
         if stream.set_nodelay(true).is_err() {
             continue;
         }
@@ -155,6 +159,7 @@ pub(crate) async fn serve_in_pool(
             None => serve_http(stream, protocols, router, client, stop).boxed(),
             Some(acceptor) => serve_tls(stream, acceptor, protocols, router, client, stop).boxed(),
         };
+
         let task = tasks.spawn(async move {
             tokio::select! {
                 () = served => {}

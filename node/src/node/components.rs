@@ -77,11 +77,13 @@ impl Components {
     ) -> Result<Self, StartError> {
         let (client_tasks, background_tasks) = (TaskGroup::default(), TaskGroup::default());
         let (metrics, freshness) = (Metrics::default(), Freshness::default());
+
         let apply_timings = ApplyTimings::new(metrics.clone());
         let observer = apply_timings.clone();
         store
             .stats
             .set_apply_observer(Box::new(move |step| observer.observe(step)));
+
         let forwarder = Forwarder::new(
             peers.clone(),
             background_tasks.tracker.clone(),
@@ -91,19 +93,23 @@ impl Components {
         background_tasks
             .tracker
             .spawn(disk_space.clone().poll_local_volume(background_tasks.stop.clone()));
+
         let clock = CheckedClock::default();
         let stats = store.stats.clone();
         let checks = LeaderChecks::new(validator.clone(), disk_space.clone(), clock.clone(), stats.clone());
         let proposer = Proposer::start(raft.clone(), forwarder, checks, metrics.clone(), apply_timings);
+
         let (local, stop) = (store.reader.clone(), background_tasks.stop.clone());
         let (reader, read_index_task) = Reader::new(raft.clone(), local, freshness.clone(), peers.clone(), stop);
         background_tasks.tracker.spawn(read_index_task);
+
         let secrets = validator.secrets().clone();
         let reader_log = Arc::new(ReaderLog::new(options.memory.reader_log_bytes()));
         let reporter = Reporter::new(raft.clone(), peers.clone(), stats, disk_space.clone(), secrets)
             .with_readers(Arc::clone(&reader_log));
         let clock_task = clock.run_skew_checks(raft.clone(), reporter.clone(), background_tasks.stop.clone());
         background_tasks.tracker.spawn(clock_task);
+
         let backups = build_backups(options, &store, &metrics);
         let membership = MembershipManager::new(raft.clone(), peers.clone(), store.reader.clone());
         let bootstrap = BootstrapParts {
@@ -115,16 +121,19 @@ impl Components {
             was_used: store.was_used,
         };
         let bootstrap = Bootstrap::new(bootstrap_options(options, addresses), bootstrap);
+
         let stopping = CancellationToken::new();
         let (feed, feed_task) = Feed::new(store.reader.clone(), stopping.clone());
         background_tasks.tracker.spawn(feed_task);
         let flush_task = confman_api::access_log::flush_during(background_tasks.stop.clone().cancelled_owned());
         background_tasks.tracker.spawn(flush_task);
+
         let outbox = Outbox::new(store.reader.clone(), reader.clone(), proposer.clone());
         let proxy = options.egress_proxy.clone();
         let webhooks =
             webhooks::WebhookDispatcher::with_proxy(options.webhooks.clone(), proxy, outbox, metrics.clone())?;
         let (api_keys, authenticator) = build_authenticator(options, store.reader.clone(), &background_tasks);
+
         let app = Arc::new(App {
             reader,
             feed: feed.with_limits(options.watch_limits),
@@ -155,6 +164,7 @@ impl Components {
             preloaded_marks: Arc::default(),
             serves_https: options.https.is_some(),
         });
+
         Ok(Self {
             store,
             raft,

@@ -42,6 +42,7 @@ impl Components {
             windows: FlowControlWindows::WIDE,
             disconnector: Disconnector::default(),
         };
+
         let peer_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_server));
         let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(local_node));
         let metrics = build_router(Arc::clone(&self.app), Port::Metrics);
@@ -50,8 +51,10 @@ impl Components {
             &self.background_tasks,
             listener("metrics", sockets.metrics, None, metrics),
         );
+
         self.serve_public(sockets.http, sockets.https, options)?;
         let TaskGroup { tracker, stop } = &self.background_tasks;
+
         // Without TLS the operator cannot be authenticated, so the internal port stays closed.
         let Some(tls) = tls else {
             return Ok(());

@@ -26,6 +26,7 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     let load = |dir: TlsDirectory| NodeCertificate::load(dir, options.cluster_id.clone());
     let tls = options.tls.clone().map(load).transpose()?;
     let (sockets, addresses) = bind(&options).await?;
+
     let local_node = LocalPeer {
         cluster_id: options.cluster_id.clone(),
         node_id: store.identity.get().node_id,
@@ -33,6 +34,7 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     let client_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_client));
     let connector = Connector::new(client_tls).with_peer_ips(PeerIps::load(&options.data_dir).await);
     let peers = Peers::new(local_node.clone(), connector);
+
     let Store {
         mut log,
         mut state_machine,
@@ -43,6 +45,7 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
         stats,
         fault,
     } = store;
+
     let known_peers = peers.clone();
     let persisted = PersistedRaftState::read(&mut log, &mut state_machine).await;
     let persisted = persisted.map_err(|error| StartError::Raft(error.to_string()))?;
@@ -55,6 +58,7 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
         stats,
         was_used: persisted.was_used(),
     };
+
     let secrets = Secrets::default();
     if let Some(file) = &options.sealing_keys {
         secrets.load(file);
@@ -62,11 +66,14 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     large_work::set_concurrency(options.memory.large_work_concurrency());
     let validator = Validator::with_budget(store_handles.reader.clone(), secrets, options.memory);
     let components = Components::new(&options, store_handles, raft, peers, validator, addresses)?;
+
     if let ApiKeySource::Folder(dir) = &options.api_keys {
         components.api_keys.load(dir).await;
     }
     components.serve(sockets, &options, tls, local_node)?;
     components.spawn_background_tasks(&options);
+
+    // A node votes only once it knows that its log is intact.
     if persisted.confirm_log_intact(&known_peers).await? {
         components.vote_gate.open();
     } else {
@@ -75,6 +82,7 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
         let TaskGroup { tracker, stop } = &components.background_tasks;
         tracker.spawn(stop.clone().run_until_cancelled_owned(checking));
     }
+
     components.raft.run();
     Ok(Node {
         addresses,

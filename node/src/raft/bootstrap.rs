@@ -118,6 +118,7 @@ impl Bootstrap {
         let _guard = self.inner.init_lock.lock().await;
         let existing = self.inner.parts.state.cluster();
         self.check_cluster_id(&body, existing.as_deref())?;
+
         // Bootstrap is complete once the cluster record exists, not when Raft has started: the record carries this
         // request's settings.
         let mut initial_version = None;
@@ -129,10 +130,12 @@ impl Bootstrap {
                 self.check_same_members(&body.members)?;
             }
             let (members, version) = self.discover_members(&body, raft_started).await?;
+
             if version > FIRST_VERSION {
                 body.identity = body.identity.with_defaults();
             }
             initial_version = (version >= EFFECTIVE_VIEWS_VERSION).then_some(version);
+
             let needed = body
                 .identity
                 .min_cluster_version()
@@ -144,10 +147,12 @@ impl Bootstrap {
                     version,
                 }));
             }
+
             if !raft_started {
                 self.initialise_raft(members).await?;
             }
         }
+
         Ok(self.propose_cluster_record(body, initial_version, origin).await)
     }
 

@@ -42,20 +42,24 @@ pub async fn run(
         proposer,
         metrics,
     } = checker;
+
     let mut ticks = tokio::time::interval(interval);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     // Set while the last checkpoint covers writes that the next check still has to confirm.
     let mut is_unconfirmed = true;
+
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         if !*leading.borrow() {
             is_unconfirmed = true;
             continue;
         }
+
         let own = reporter.local_report();
         let has_new_writes = own.last_applied_index > own.checkpoint_index;
         if !has_new_writes && !is_unconfirmed {
             continue;
         }
+
         let others = reporter.fetch_other_voter_reports().await;
         if !has_majority_at_checkpoint(&own, &others) {
             continue;
@@ -70,6 +74,7 @@ pub async fn run(
             );
             continue;
         }
+
         let comparison = CompareReplicas {
             agreed,
             kept: reporter.acked_indexes(&state),

@@ -26,6 +26,7 @@ pub struct SnapshotOptions {
 pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: CancellationToken) {
     let mut ticks = tokio::time::interval(CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
+
     // The applied index at the last trigger. No new snapshot is triggered until it advances.
     let mut triggered_at = None;
     // The end indexes of recent snapshots, oldest first.
@@ -34,6 +35,7 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
     // startup `log_bytes_since_snapshot` covers the whole log, which shows whether the log is already too large.
     let mut is_oversized =
         stats.log_bytes_since_snapshot() > options.log_bytes.saturating_mul(2 * RETAINED_INTERVALS as u64);
+
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
         let (applied, snapshot) = {
             let metrics = raft.metrics();
@@ -46,12 +48,15 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
         if let Some(end) = snapshot.filter(|end| snapshot_ends.back() != Some(end)) {
             snapshot_ends.push_back(end);
         }
+
         let purge_up_to = (is_oversized || snapshot_ends.len() > RETAINED_INTERVALS)
             .then(|| snapshot_ends.pop_front())
             .flatten();
         is_oversized &= purge_up_to.is_none();
+
         let bytes = stats.log_bytes_since_snapshot();
         let is_due = bytes >= options.log_bytes && applied != triggered_at;
+
         let trigger = async {
             if let Some(index) = purge_up_to {
                 raft.trigger().purge_log(index).await?;
@@ -66,6 +71,7 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
             tracing::error!(%error, "a snapshot cannot be taken");
             return;
         }
+
         if is_due {
             triggered_at = applied;
         }

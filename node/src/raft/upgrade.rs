@@ -30,6 +30,7 @@ pub async fn raise_version(
 ) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
     // The version that every member supports, and since when.
     let mut supported: Option<(u16, Instant)> = None;
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
@@ -39,15 +40,18 @@ pub async fn raise_version(
             supported = None;
             continue;
         };
+
         let Some(common) = common_version(&reporter.fetch_member_reports().await) else {
             // A member is down, perhaps for an upgrade or a downgrade.
             continue;
         };
+
         let since = match supported {
             Some((previous, since)) if previous == common => since,
             Some(_) | None => Instant::now(),
         };
         supported = Some((common, since));
+
         if common > version && since.elapsed() >= rollback_window {
             let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: common });
             match proposer.propose_as_leader(raise).await {

@@ -132,11 +132,13 @@ impl Backups {
         let _guard = self.inner.run_lock.try_lock().map_err(|_| TakeBackupError::Busy)?;
         let mut upload_dir = None;
         let log_path = self.log_path();
+
         // Clean up first, since incomplete backups may occupy the space that this one needs.
         let cleanup = match self.inner.state.cluster() {
             Some(cluster) => remove_incomplete_backups(destination, &cluster.cluster_id).await,
             None => Ok(()),
         };
+
         let outcome = self.upload_backup(destination, &log_path, &mut upload_dir).await;
         self.remove_log().await;
         if let (Err(_), Some(dir)) = (&outcome, upload_dir)
@@ -148,6 +150,7 @@ impl Backups {
                 "cannot remove the files of a failed backup"
             );
         }
+
         match &outcome {
             Ok(view) => self.record_newest(view),
             Err(error) => self.record_failure(error),
@@ -157,12 +160,14 @@ impl Backups {
                 self.record_prune_failure(error);
             }
         })?;
+
         tracing::info!(
             name = view.name,
             index = view.last_index,
             bytes = view.bytes,
             "a backup is complete"
         );
+
         match self.prune(destination, &view).await.and(cleanup) {
             Ok(()) => self.inner.status.lock().prune_failed = None,
             Err(error) => self.record_prune_failure(&error),
@@ -286,12 +291,14 @@ impl Backups {
     ) -> Result<BackupView, TakeBackupError> {
         let cluster = self.inner.state.cluster().ok_or(TakeBackupError::NotInitialised)?;
         self.wait_for_running_purge().await;
+
         let taken_at = now();
         let source = self.inner.source.clone();
         let path = log_path.to_owned();
         // `gathered` keeps the snapshot's files from being deleted until it is dropped.
         let gathered = tokio::task::spawn_blocking(move || source.collect_backup(&path));
         let gathered = gathered.await.map_err(|_| TakeBackupError::Stopping)??;
+
         let mut files = vec![(LOG_FILE.to_owned(), log_path.to_owned(), None)];
         files.extend(gathered.snapshot.iter().flat_map(snapshot_files));
         let snapshot_log_id = gathered.snapshot.as_ref();
@@ -307,6 +314,7 @@ impl Backups {
             last_index: gathered.last.index,
             files: Vec::with_capacity(files.len()),
         };
+
         *upload_dir = Some(backup.file_path(""));
         for (name, path, crc32c) in files {
             let stored = destination.put_file(&backup.file_path(&name), &path).await?;
@@ -319,6 +327,7 @@ impl Backups {
                 sha256: stored.sha256,
             });
         }
+
         // An erasure may have begun during the upload. Its purge cannot end while the file at `log_path` exists.
         self.inner.source.check_purged()?;
         // Write the manifest last: it marks the backup as complete.

@@ -241,6 +241,7 @@ impl Sweeper {
             Selector::Erasure(_, erasure) => erasure.tables(),
             Selector::Reencryption(_) | Selector::Retention => Table::WITH_VALUES.to_vec(),
         };
+
         let mut proposed = 0_u64;
         for table in tables {
             let mut after = None;
@@ -254,6 +255,7 @@ impl Sweeper {
                 };
                 let select = move |view: &SnapshotView<'_>, rows| selector.select(&validator, view, rows, step);
                 let ((step, skipped), next) = read_page(&self.validator.state, (table, after.clone()), select).await?;
+
                 let changed = if step.rows.is_empty() {
                     0
                 } else {
@@ -264,10 +266,12 @@ impl Sweeper {
                     proposed += 1;
                     self.propose(Command::SweepRows(step)).await?
                 };
+
                 if *sweep == Sweep::Retention {
                     // Nobody waits for retention, so it leaves most of the time to others.
                     tokio::time::sleep(started.elapsed() * 3).await;
                 }
+
                 totals.changed += changed;
                 // A step is bounded, so the page is read again until it needs none.
                 if changed == 0 {

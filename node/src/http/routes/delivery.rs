@@ -101,6 +101,8 @@ pub(super) fn of_change(
     // mistaken for a delivered one.
     let is_ahead = view.applied_position().is_none_or(|applied| applied.index < index);
     let rank = |state: DeliveryState| PRECEDENCE.iter().position(|listed| *listed == state);
+
+    // Several rollouts can hold the change. Report the worst state among them.
     let mut worst = None::<DeliveryView>;
     let may_read_source = is_allowed(namespaces, caller, Action::ReadPublished, source);
     let owners = relatives(namespaces, source);
@@ -108,12 +110,14 @@ pub(super) fn of_change(
         let Some(in_memory) = owner.rollout_or_watch() else {
             continue;
         };
+
         let stored = if is_ahead {
             view.stored_rollout(&owner.path)?
         } else {
             None
         };
         let rollout = stored.as_deref().unwrap_or(in_memory);
+
         let own = rollout.entries().find(|change| change.overlaps(source, index, index));
         let uncovered = rollout
             .entries()
@@ -129,6 +133,7 @@ pub(super) fn of_change(
         else {
             continue;
         };
+
         let state = state_of(rollout, change);
         if state == DeliveryState::Replaced {
             // The applications of another rollout may still have it.
@@ -137,6 +142,7 @@ pub(super) fn of_change(
         if worst.as_ref().is_some_and(|known| rank(known.state) <= rank(state)) {
             continue;
         }
+
         if may_read(owner) {
             worst = Some(of_entry(
                 owner,
@@ -149,9 +155,12 @@ pub(super) fn of_change(
             worst = Some(plain(state));
         }
     }
+
     if worst.is_some() {
         return Ok(worst);
     }
+
+    // No rollout has given a state that the caller may see.
     if let Some(replaced) = of_replaced_change(page, source, versions)? {
         return Ok(Some(replaced));
     }
@@ -161,6 +170,7 @@ pub(super) fn of_change(
             ..plain(DeliveryState::Skipped)
         }));
     }
+
     let is_known = !owners
         .iter()
         .any(|owner| owner.has_legacy_rollout() && inheritance_layers(namespaces, &owner.path).contains(source));

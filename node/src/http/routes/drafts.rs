@@ -101,6 +101,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let expected_version = ctx.parameter("expectedVersion").map(str::parse::<u64>).transpose();
     let expected_version =
         expected_version.map_err(|_| bad_parameter("expectedVersion", "must be a version number, or 0"))?;
+
     let incoming = write::begin(app, ctx, body, Action::EditDraft, &target.namespace).await?;
     let value = if !is_deletion {
         body::parse_value(ctx, &incoming.bytes)?
@@ -110,6 +111,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         return Err(bad_parameter("deleted", "needs an empty body"));
     };
     let violations = find_violations(app, &target, (!is_deletion).then_some(&value)).await?;
+
     let KeyTarget { namespace, key } = target;
     let command = Command::PutDraft(PutDraft {
         actor: incoming.actor.clone(),
@@ -125,6 +127,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let Outcome::DraftWritten { digest, revision } = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
     };
+
     let view = DraftWrittenView {
         namespace,
         key,

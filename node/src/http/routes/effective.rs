@@ -125,6 +125,7 @@ async fn read_value(
         ctx,
         matches!(representation, Representation::Json | Representation::Yaml),
     )?;
+
     let (target, caller_view) = (key.clone(), served.clone());
     let found = app.read_values(move |gate| {
         if let Some(preview) = preview {
@@ -134,6 +135,7 @@ async fn read_value(
         let version = caller_view.read(gate.view, || gate.view.effective_version(&layers, &target.key))?;
         Ok(Ok(version.map(|version| gate.mask(version))))
     });
+
     let Some(version) = found.await?? else {
         // A canary that finds its key deleted has fetched the change too.
         if served.attempt > 0 {
@@ -141,6 +143,7 @@ async fn read_value(
         }
         return Err(not_found());
     };
+
     let for_views = ["limit", "cursor", "dialect", "partial", "plain", failures::PARAMETER];
     reject_namespace_parameters(ctx, &for_views)?;
     let is_secret = version.is_secret();
@@ -148,6 +151,7 @@ async fn read_value(
     let digest = version.digest.ok_or_else(not_found)?;
     let schemas = app.deprecation_schemas(&key.namespace).await;
     let deprecated = schemas.key_rules(key.key.as_str()).deprecated;
+
     // The digest is the same as before the key became a secret, when the response had the value.
     let mut response = if !(masks_secrets && is_secret) && negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
@@ -162,6 +166,7 @@ async fn read_value(
         let document = serde_json::to_vec(&value_view).map_err(|error| storage_problem(&error))?;
         value_response(value, representation, || document)?
     };
+
     reply::set_value_headers(&mut response, number, &digest);
     if let Some(advice) = deprecated {
         reply::set_deprecated(&mut response, &advice);
@@ -268,6 +273,7 @@ async fn read_view(
         (limits::VIEW_KEYS.value, limits::VIEW_BYTES.value)
     };
     let (after, first_page_index) = parse_cursor(ctx)?;
+
     let caller = ctx.authenticated()?;
     let failures_for = ctx
         .bool_parameter(failures::PARAMETER)?
@@ -282,6 +288,7 @@ async fn read_view(
         after,
         budget: PageBudget { items: limit, bytes },
     };
+
     let state = app.reader.state();
     // Read the revision before the values. A cache key that is older than its values soon falls out of use, but one
     // that is newer than its values would hide a change.
@@ -292,6 +299,7 @@ async fn read_view(
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
         ..app.view_key(view_inputs(app, &query)?, &[namespace]).await
     };
+
     let is_current = |etag: &Digest| negotiate::is_not_modified(ctx.headers(), etag);
     // Only a first page can return 304 this early; a later page must first be checked against the first page.
     if is_shared
@@ -301,18 +309,21 @@ async fn read_view(
     {
         return Ok(with_view_headers(reply::not_modified(), &key, &etag, read_point));
     }
+
     let rendered = if is_shared {
         app.cached_view(ctx, &key, load_and_render(app, ctx, query, key.accepts_gzip))
             .await?
     } else {
         Box::pin(load_and_render(app, ctx, query, key.accepts_gzip)).await?
     };
+
     if let Some(first) = first_page_index
         && has_changed_since(app, ctx, namespace, first).await?
     {
         let detail = "the view has changed since its first page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
     }
+
     let etag = rendered.etag.ok_or_else(corrupt_value_problem)?;
     let response = if is_current(&etag) {
         reply::not_modified()
@@ -363,6 +374,7 @@ async fn load_and_render(
     } else {
         0
     };
+
     let loaded = app.read_values(move |gate| {
         let page = if let Some(preview) = &query.preview {
             preview.read_page(gate, query.after.as_ref(), query.budget)?
@@ -370,6 +382,7 @@ async fn load_and_render(
             let (versions, next) = query.served.read(gate.view, || read_versions(gate.view, &query))?;
             Ok((versions.into_iter().map(|version| gate.mask(version)).collect(), next))
         };
+
         let mut failed = BTreeMap::new();
         if let (Some(caller), Ok((versions, _))) = (&query.failures_for, &page) {
             for version in versions {
@@ -379,15 +392,18 @@ async fn load_and_render(
         }
         Ok((page, failed, view_revision(gate.view, &query.namespace)?))
     });
+
     let (page, failed, revision) = loaded.await?;
     let (versions, next) = page?;
     let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
     let suffix = cursor::index_suffix(app.reader.state(), changed);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
+
     if next_cursor.is_some() && !view_format.is_paged() {
         let field = if view_format.is_plain { "plain" } else { "Accept" };
         return Err(view_too_large("JSON is paginated, unless it is plain").field(field));
     }
+
     let secrets = app.validator().secrets().clone();
     let rendered = run_blocking(move || {
         // A tag must not let anyone test guesses of a secret, so a view with secrets is tagged by its masked form.
@@ -399,10 +415,12 @@ async fn load_and_render(
             let decrypted = versions.into_iter().map(|version| decrypt_version(&secrets, version));
             decrypted.collect::<Result<_, _>>()?
         };
+
         let bytes = large_work::json_bytes(versions.iter().filter_map(|version| version.value.as_ref()));
         let body = large_work::run(bytes, || {
             render_view(&versions, &failed, &schemas, limit, next_cursor, view_format)
         })?;
+
         let content = Digest::of(masked.as_ref().map_or(body.as_slice(), String::as_bytes));
         let rendered = RenderedView {
             etag: Some(Digest::of(
@@ -509,11 +527,13 @@ fn render_view(
         let page = Page::new(items.ok_or_else(corrupt_value_problem)?, limit, next_cursor);
         serde_json::to_vec(&page).map_err(|error| storage_problem(&error))
     };
+
     let values = || {
         versions
             .iter()
             .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
     };
+
     match view_format.representation {
         ViewRepresentation::Json if view_format.is_plain => Ok(object::render_nested(values()).into_bytes()),
         ViewRepresentation::Yaml if view_format.is_plain => reply::to_yaml(object::render_nested(values()).as_bytes()),

@@ -47,15 +47,18 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
     if ![target.original, target.number].contains(&edit.base_version) {
         target = permanent_layer(view, namespace, key)?;
     }
+
     let base = view.version(namespace, key, edit.base_version)?;
     let last = view.version(namespace, key, target.number)?;
     let is_base_known = base.is_some() || edit.base_version == 0;
+
     // A secret is not even compared with the edit, since the outcome would confirm a guess.
     let is_secret = gate.is_secret_key(namespace, key) || gate.has_secrets(base.iter().chain(&last));
     let [before, live] = [&base, &last].map(|version| version.as_ref()?.value.as_ref());
     let is_current = is_base_known && before.map(ConfigValue::digest) == live.map(ConfigValue::digest);
     let sides = ours.zip(live).filter(|_| !is_current && !is_secret);
     let merged = sides.and_then(|(ours, live)| crate::merge::merge(key, before, ours, live));
+
     // Only a permanent change can conflict.
     let may_conflict = later.is_some() || !is_base_known;
     let merged = merged.filter(|merged| may_conflict || merged.conflicts.is_empty());
@@ -65,10 +68,12 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
         Some(merged) if merged.conflicts.is_empty() => (MergeOutcome::Merged, Vec::new()),
         Some(merged) => (MergeOutcome::Conflict, merged.conflicts.clone()),
     };
+
     let winner = view.version(namespace, key, later.unwrap_or(target.number))?;
     let id = winner.as_ref().and_then(|version| version.request_id.clone());
     let request = id.as_ref().map(|id| view.request(id)).transpose()?.flatten();
     let publisher = winner.map(|version| version.published_by);
+
     Ok(MergeView {
         outcome,
         live_version: view.live_head(namespace, key)?.map_or(0, |head| head.number),

@@ -145,8 +145,10 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let (path, subresource) = parse_path(ctx)?;
     let expected = negotiate::expected_revision(ctx.headers())?;
     let dry_run = ctx.bool_parameter("dryRun")?;
+
     let incoming = write::begin(app, ctx, body, Action::Govern, &path).await?;
     body::expect_json(ctx.headers())?;
+
     let (settings, expected) = match subresource {
         Subresource::Whole => (subresource::parse_settings(&incoming.bytes)?, expected),
         Subresource::Roles
@@ -162,6 +164,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             (settings, Some(expected.unwrap_or(current.revision)))
         }
     };
+
     let disarmed = warnings::disarmed_standby_changes(app, ctx.authenticated()?, &path, &settings).await?;
     if dry_run && subresource == Subresource::Roles {
         return reply::json(&SchemaReport {
@@ -178,6 +181,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         check_may_read_schema(app, ctx, &path, &settings)?;
         return subresource::dry_run_schema(app, &path, &settings, disarmed).await;
     }
+
     let result = propose_put_namespace(app, incoming, &path, settings, expected).await?;
     respond_to_write(app, ctx, &path, result, StatusCode::OK, disarmed).await
 }

@@ -206,6 +206,7 @@ impl Collector<'_, '_> {
         if change.keys().next().is_some() {
             item.keys = change.keys().take(MAX_KEYS).cloned().collect();
         }
+
         let mut state = delivery::of_entry(owner, rollout, change, &self.names);
         if self.may_read(&owner.path) {
             item.namespace.clone_from(&owner.path);
@@ -214,12 +215,14 @@ impl Collector<'_, '_> {
         }
         item.message = state.message;
         item.until = state.ends_at;
+
         let fix = (change.has_failed() && self.may_read(&owner.path))
             .then(|| rollout.fix_of(change))
             .flatten();
         if let Some(fix) = fix {
             item.message = format!("{}; {} replaces it", item.message, fix.id_in(&self.names));
         }
+
         let is_rehearsed = self.within_allowance(kind, &change.namespace, |collector| {
             collector.add_action(&mut item, owner, rollout, change, fix)
         })?;
@@ -270,6 +273,7 @@ impl Collector<'_, '_> {
         for root in self.subtrees.roots() {
             ids.extend(view.expiring_ids_in_subtree(root));
         }
+
         for id in ids {
             if let Some(request) = view.request(&id)?
                 && request.awaits_expiry()
@@ -279,6 +283,7 @@ impl Collector<'_, '_> {
             }
         }
         items.sort_by_key(|(_, item)| (item.kind, Reverse(item.since)));
+
         let mut history = PageHistory::new(view);
         let mut switches = BTreeMap::new();
         for (id, mut item) in self.limit(items) {
@@ -286,6 +291,7 @@ impl Collector<'_, '_> {
             if let Some(request) = view.request(&id)?
                 && history.can_be_served(&request)?
             {
+                // The activations of one switch in one namespace share a single item.
                 if let Some(name) = request.terms.standby.filter(|_| item.kind == NowKind::Switch) {
                     let first = switches.entry((item.namespace.clone(), name.to_string()));
                     let position: usize = *first.or_insert(self.found.items.len());
@@ -294,6 +300,7 @@ impl Collector<'_, '_> {
                         continue;
                     }
                 }
+
                 self.within_allowance(item.kind, &request.namespace, |collector| {
                     item.action = collector.finder.undo(view, &request)?;
                     Ok(())

@@ -49,6 +49,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             .set(name, value)
             .map_err(|reason| bad_parameter(name, &reason))?;
     }
+
     let name = ctx.parameter(FILE_NAME_PARAMETER).unwrap_or_default().to_owned();
     let bytes = body::read(ctx, body).await?;
     let namespace = ctx.parameter(NAMESPACE_PARAMETER).map(NamespacePath::parse).transpose();
@@ -57,6 +58,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         authorize_read(app, ctx, Action::ReadPublished, namespace).await?;
         app.reader.state().namespace(namespace).ok_or_else(not_found)?;
     }
+
     let permit = ctx.without_slot(async {
         let permit = timeout(
             limits::LEADER_WAIT_TIMEOUT.duration(),
@@ -69,6 +71,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         })
     });
     let permit = permit.await?;
+
     let parsed = app.read_values(move |gate| {
         // The task holds the permit, because it keeps running if the client disconnects.
         let _permit = permit;
@@ -81,6 +84,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         let view = parsed_view(gate, namespace.as_ref(), imported)?;
         Ok(reply::json(&view))
     });
+
     let mut response = parsed.await??;
     reply::set_no_store(&mut response);
     Ok(response)
@@ -107,10 +111,12 @@ fn parsed_view(
         });
         imported.messages.extend(messages);
     }
+
     let entries = imported.entries.iter();
     let mut changes: Vec<KeyChangeBody> = entries
         .map(|(key, entry)| KeyChangeBody::put_or_delete(key.clone(), Some(&entry.value)))
         .collect();
+
     if let Some(namespace) = namespace {
         let own_keys = state.live_keys(namespace, "", usize::MAX)?;
         let is_plain = |live: Version| {
@@ -122,6 +128,7 @@ fn parsed_view(
                 .get_live_version(namespace, key)
                 .is_ok_and(|live| live.is_some_and(is_plain))
         };
+
         let (deleted, messages) = imported.replace_lists(&own_keys, is_secret);
         changes.extend(
             deleted
@@ -132,6 +139,7 @@ fn parsed_view(
         imported.messages.extend(messages);
         imported.messages.sort_by_key(|message| message.severity);
     }
+
     Ok(ParsedView {
         format: imported.format.map(|format| format.to_string()),
         changes,

@@ -61,6 +61,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .map(Folder::parse)
         .transpose()?
         .unwrap_or_default();
+
     let without = indexes_parameter(ctx, "without")?;
     let changes = indexes_parameter(ctx, "changes")?;
     let revision = ctx.parameter("revision").map(str::parse::<u64>).transpose();
@@ -69,9 +70,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         Some(_) => reject_parameters(ctx, &["without"], "cannot be combined with revision")?,
         None => reject_parameters(ctx, &["changes"], "needs revision")?,
     }
+
     let read_point = app.read_barrier().await?;
     check_operator_may_read(app.reader.state(), &namespace)?;
     let schemas = app.load_schemas(&namespace).await?;
+
     let budget = PageBudget {
         items: limits::VIEW_KEYS.value,
         bytes: limits::VIEW_BYTES.value,
@@ -83,6 +86,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         } else {
             vec![namespace.clone()]
         };
+
         let served = if let Some(revision) = revision {
             let stored = view.stored_rollout(&namespace)?;
             let Some(rollout) = stored.filter(|rollout| rollout.revision == revision) else {
@@ -92,6 +96,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         } else {
             Served::for_projection(view.namespaces(), &namespace).held_values(view)?
         };
+
         let held = if without.is_empty() {
             served
         } else {
@@ -100,6 +105,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                 Err(problem) => return Ok(Err(problem)),
             }
         };
+
         let versions = view.with_held_values(held.clone(), || {
             let Some(mut versions) = view.effective_versions_below(&layers, folder.prefix.as_ref(), budget)? else {
                 return Ok::<_, ReadError>(None);
@@ -113,6 +119,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let Some(versions) = versions else {
             return Ok(Err(projection_too_large()));
         };
+
         let mut beneath = BTreeMap::new();
         if format == ProjectionFormat::Keys {
             let served = ServedView {
@@ -126,9 +133,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         }
         Ok(Ok(Some((versions, beneath, folder))))
     });
+
     let Some((versions, beneath, folder)) = read.await?? else {
         return reply::json(&None::<Projection>);
     };
+
     let permanent = permanent::to_files(beneath, &schemas, &folder);
     let projection =
         crate::http::run_blocking(move || render_projection(versions, &schemas, format, &folder)).await??;
@@ -173,6 +182,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
             ))
         })
         .await?;
+
     let state = app.reader.state();
     let last_request = state
         .namespace(&path)
@@ -180,17 +190,20 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
     let governance = pending_governance(state, last_request.as_ref()).map_err(|error| storage_problem(&error))?;
     let is_undelegated = is_delegation_revoked(state, &path);
     let failing_webhooks = failing_webhooks(state, &path).map_err(|error| storage_problem(&error))?;
+
     let (lineage, now) = (lineage(&state.namespaces(), &path), now());
     let freeze_starts = lineage
         .iter()
         .filter_map(|ancestor| ancestor.settings.governance.freeze.as_ref()?.from);
     let next_freeze = freeze_starts.filter(|from| *from > now).min();
+
     let schema_warnings = match state.namespace(&path) {
         Some(namespace) => binding_warnings(app, &path, &namespace.settings).await?,
         None => Vec::new(),
     };
     let deletion_obstacles = find_deletion_obstacles(app, path.clone()).await?;
     let violations = crate::http::run_blocking(move || validator.find_violations(&path)).await?;
+
     reply::json(&NamespaceStatus {
         keys,
         pending_requests,
@@ -306,6 +319,7 @@ fn render_projection(
     let withheld = total - public.len();
     let (entries, nameless) = folder.entries(public);
     let values = || entries.iter().map(|entry| (&entry.0, &entry.1));
+
     let mut renamed = BTreeMap::new();
     let (mut data, mut binary_data, mut omitted) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
     match projection_layout(format) {
@@ -336,11 +350,13 @@ fn render_projection(
         }
         None => drop(data.insert("config.json".to_owned(), object::render_flat(values()))),
     }
+
     let decoded_len = |text: &String| STANDARD.decode(text).map_or(0, |bytes| bytes.len());
     let bytes = data.values().map(String::len).sum::<usize>() + binary_data.values().map(decoded_len).sum::<usize>();
     if bytes > limits::PROJECTION.value {
         return Err(projection_too_large());
     }
+
     Ok(Projection {
         index: 0,
         data,

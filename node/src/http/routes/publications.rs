@@ -80,10 +80,12 @@ fn find_publications(
     let mut by_index = BTreeMap::new();
     let has_layers = view.has(Feature::UnsettledChanges)?;
     let requeues_hidden = view.has(Feature::HiddenChanges)?;
+
     for (layer, namespace) in layers.iter().enumerate() {
         if view.content_revision(namespace)? < *range.start() {
             continue;
         }
+
         let keys = match limit_to_request {
             Some(request) => request.changes().map(|change| change.key.clone()).collect(),
             None => [
@@ -92,10 +94,13 @@ fn find_publications(
             ]
             .concat(),
         };
+
         for key in keys {
             let mut before = None;
             let mut history = History::new(view);
             let mut undone_writes = Vec::new();
+
+            // Walk the key's versions from the newest back to the start of the range.
             for age in 0..MAX_VERSIONS {
                 let version = view.list_versions(namespace, &key, before, 1)?.items.pop();
                 let Some(version) = version.filter(|version| version.position.index >= *range.start()) else {
@@ -104,6 +109,7 @@ fn find_publications(
                 if age == 0 && is_overridden(view, layers, layer, &key)? {
                     break;
                 }
+
                 before = Some(version.number);
                 let index = version.position.index;
                 let direct = DirectWrite::find(view, &mut history, &version, &mut undone_writes)?;
@@ -116,6 +122,7 @@ fn find_publications(
                         Entry::Occupied(occupied) => occupied.into_mut(),
                         Entry::Vacant(vacant) => vacant.insert(build_publication(view, version, direct)?),
                     };
+
                     publication.is_replaced |= is_replaced;
                     publication.replaced_keys += usize::from(is_replaced);
                     if is_replaced && requeues_hidden {
@@ -123,6 +130,7 @@ fn find_publications(
                         let permanent = history.permanent_up_to(namespace, &key, top.number)?;
                         publication.hidden_keys += usize::from(permanent.index == index);
                     }
+
                     publication.withheld_keys += usize::from(is_withheld);
                     publication.projected_keys += usize::from(!is_withheld);
                     match (is_withheld, is_deletion) {
@@ -166,6 +174,7 @@ fn build_publication(
     let undone_at = undone.map(|undone| undone.position.index);
     let is_undo = undone_at == Some(index);
     let is_activation = request.as_ref().and_then(PublishRequest::activates).is_some();
+
     let publication = Publication {
         index,
         namespace: version.namespace,
@@ -190,6 +199,7 @@ fn build_publication(
             name: object.name,
         }),
     };
+
     let Some(direct) = direct else { return Ok(publication) };
     let is_undo = direct.index < index;
     Ok(Publication {

@@ -195,6 +195,7 @@ pub(super) async fn view_with_review(
             let request = gate.marked_keys(&request.namespace).mask_request(request);
             let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
             let names = ReadableNames::new(view, caller.as_ref());
+
             if request.state.is_final() {
                 let mut review = review::review_view(gate, &request, None, &may_read, &names)?;
                 if caller.is_some() && request.state == RequestState::Superseded {
@@ -206,6 +207,8 @@ pub(super) async fn view_with_review(
                 }
                 return Ok((review, Vec::new(), request));
             }
+
+            // The request is open, so its review depends on the effect that it would have now.
             let mut current = PublishRequest::clone(&request);
             let (lineage, cluster) = (lineage(view.namespaces(), &request.namespace), view.cluster()?);
             let effect = request.compute_effect(view, &lineage)?;
@@ -213,6 +216,7 @@ pub(super) async fn view_with_review(
             if let Some((effect, cluster)) = effect.as_ref().zip(with_views) {
                 current.raise_requirements(effect, cluster);
             }
+
             let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read, &names)?;
             if let Some((caller, cluster)) = caller.as_ref().zip(cluster) {
                 let freezes = current.freezes_to_pass(&lineage, effect.as_ref(), &cluster, crate::time::now());
@@ -223,6 +227,7 @@ pub(super) async fn view_with_review(
             if caller.is_some() && review.outdated.is_some() {
                 review.conflicts = conflicts::find(gate, &request, &review.outdated_keys)?;
             }
+
             let mut warnings = validator.warnings_with_names(view, &current, effect.as_ref(), &may_read, &names)?;
             if let Some(id) = &review.reverts {
                 reverted::add_warnings(
@@ -230,14 +235,17 @@ pub(super) async fn view_with_review(
                     reverted::leftovers(gate, &current, id, &may_read, &names)?,
                 );
             }
+
             if let Some(effect) = &effect {
                 review.impact = caller.is_some().then(|| impact::impact_view(effect, &may_read));
                 let indirect = impact::indirect_changes(gate, &request, effect, &may_read)?;
                 review.effective.extend(indirect);
             }
+
             Ok((review, warnings, request))
         })
         .await?;
+
     let lineage = lineage(&app.reader.state().namespaces(), &request.namespace);
     let is_recreated = lineage
         .first()
@@ -247,6 +255,7 @@ pub(super) async fn view_with_review(
     let undo_until = cluster
         .as_ref()
         .and_then(|it| it.time_resets.undo_deadline(&request, longest));
+
     let uses_pull_requests = uses_pull_requests(app, &request.namespace);
     // A pending request shows only a result that is still valid under the current settings.
     let is_outdated = |cluster: &ClusterRecord| {
@@ -255,11 +264,13 @@ pub(super) async fn view_with_review(
     let lacks_result = request.state == RequestState::PendingReview
         && request.spec().is_some()
         && (!uses_pull_requests || request.pull_request_check.is_none() || cluster.as_deref().is_some_and(is_outdated));
+
     let open_change = request.settings_change().filter(|_| !request.state.is_final());
     let settings = open_change
         .zip(lineage.first())
         .map(|(change, own)| change.applied_to(&own.settings).into_owned());
     let temporary = activation::load_temporary_view(app, &request).await?;
+
     let mut view = request_view(request)?;
     view.temporary = temporary;
     if let (Some(GovernanceChange::Settings(change)), Some(settings)) = (&mut view.governance, settings) {
@@ -269,6 +280,7 @@ pub(super) async fn view_with_review(
     if lacks_result {
         view.pull_requests = uses_pull_requests.then_some(PullRequestsView::CHECKING);
     }
+
     Ok(PublishRequestView {
         undo_until: undo_until.filter(|_| !is_recreated),
         review: Some(review),
@@ -294,9 +306,11 @@ pub(super) async fn view_after_write(
         let marked = app.validator().marked_keys(&request.namespace).await;
         marked.mask_request(request)
     };
+
     if (request.state == RequestState::Published && request.undone.is_none()) || request.spec().is_none() {
         return request_view(mask(request).await);
     }
+
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let is_caught_up = !request.state.is_final() && app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();
     let is_revert = request.spec().is_some_and(|spec| spec.reverts.is_some());
@@ -304,6 +318,7 @@ pub(super) async fn view_after_write(
         // Boxed, so that the common case keeps a small future.
         return Box::pin(view_with_review(app, request, Some(ctx.authenticated()?))).await;
     }
+
     let caller = ctx.authenticated()?;
     let request = mask(request).await;
     let inline = app.reader.state().read(|view| {
@@ -327,6 +342,7 @@ pub(super) async fn view_after_write(
         }))
         .await?
     };
+
     Ok(PublishRequestView {
         warnings,
         ..request_view(request)?

@@ -34,12 +34,14 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
         Some(id) => Some(find_changes(app, &root, id).await?),
         None => None,
     };
+
     let _permit = ctx
         .long_wait_without_slot(async { Ok(app.reader_lists.acquire().await) })
         .await?;
     let reports = app.reporter.fetch_readers(&root).await;
     let unreachable_nodes = reports.iter().filter(|report| report.is_none()).count();
     let mut records = without_people(reports);
+
     if let Some(changes) = &changes {
         // A reader of both its own and its inherited keys is concerned if either changes.
         let concerned = records.iter().filter(|record| changes.concern(record));
@@ -47,6 +49,7 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
         records.retain(|record| concerned.contains(&record.id));
     }
     let mut records = run_blocking(move || merge(records)).await?;
+
     let namespaces = app.reader.state().namespaces();
     let may_read = |path: &NamespacePath| {
         namespaces.contains_key(path) && is_allowed(&namespaces, caller, Action::ReadPublished, path)
@@ -54,16 +57,20 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
     if changes.is_none() {
         records.retain(|ReaderRecord { id, .. }| id.namespace == root || (descendants && may_read(&id.namespace)));
     }
+
+    // The count can include readers in namespaces that the caller may not read. The list never does.
     let count = records
         .iter()
         .map(|it| (&it.id.principal, &it.id.pod))
         .collect::<BTreeSet<_>>()
         .len();
     records.retain(|record| may_read(&record.id.namespace));
+
     let (truncated, mut items) = (records.len() > limits::PAGE_SIZE.value, Vec::new());
     for record in records.into_iter().take(limits::PAGE_SIZE.value) {
         items.push(to_view(app, record).await?);
     }
+
     let mut response = reply::json(&ReadersView {
         namespace: root,
         count,

@@ -66,22 +66,28 @@ fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<S
     let shown_query = to_shown(query);
     let has_query = |text: &str| show_keys(fold(text)).split_once(&*shown_query).is_some();
     let may_match = |text: &str| has_query(text) || unescape_json(text).is_some_and(|text| has_query(&text));
+
     let (mut matches, mut has_advanced) = (Vec::new(), false);
     for (namespace, inheritors) in sources(scan).split_off(&start.namespace) {
         let position = |key: Option<&ConfigKey>| Some(format!("{namespace} {}", key.map_or("", ConfigKey::as_str)));
         let mut after = start.key.clone().filter(|_| namespace == start.namespace);
         let served = served::list(scan, &namespace, &inheritors);
+
         loop {
             if has_advanced && scan.is_out_of_time() {
                 return Ok((matches, position(after.as_ref())));
             }
+
             let batch = scan
                 .view
                 .scan_candidates(&namespace, after.as_ref(), may_match, BATCH)?;
+
+            // A key is also a candidate if a rollout serves another version of it than the published one.
             let is_in_batch =
                 |key: &&ConfigKey| Some(*key) > after.as_ref() && batch.next.as_ref().is_none_or(|last| *key <= last);
             let mut candidates: BTreeMap<_, _> = served.keys().filter(is_in_batch).map(|key| (key, None)).collect();
             candidates.extend(batch.items.iter().map(|version| (&version.key, Some(version))));
+
             for (key, live) in candidates {
                 let mut found = None;
                 if let Some(version) = live
@@ -95,6 +101,7 @@ fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<S
                 {
                     found = served::find_match(&gate, &namespace, key, versions, query)?;
                 }
+
                 let Some(found) = found else { continue };
                 matches.push(found);
                 // Never stop at a mere candidate: the cursor would reveal that a secret contains the query.
@@ -102,6 +109,7 @@ fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<S
                     return Ok((matches, position(Some(key))));
                 }
             }
+
             (after, has_advanced) = (batch.next, true);
             if after.is_none() {
                 break;

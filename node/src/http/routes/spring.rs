@@ -132,12 +132,14 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let may_read = |namespaces: &Namespaces| readings.select(namespaces, actor).is_ok();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let ((target, format), mut sources) = readings.select(&app.reader.state().namespaces(), actor)?;
+
     let leaves = assign_views(app, ctx, &mut sources);
     for (namespace, served) in &leaves {
         if first_read::wait(app, ctx, namespace, served).await? {
             return Box::pin(read(app, ctx)).await;
         }
     }
+
     let mut inputs = vec![target.name.clone()];
     for SourceNamespace {
         namespace,
@@ -153,6 +155,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             served.cache_key_part()
         ));
     }
+
     let render = async {
         let (sources, secrets) = (sources.clone(), app.validator().secrets().clone());
         let contents = app.read_values(move |gate| read_sources(gate, sources)).await?;
@@ -161,11 +164,13 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let bytes = large_work::value_bytes(keys.filter_map(|key| key.version.value.as_ref()));
         run_blocking(move || large_work::run(bytes, || render(target, format, contents, &secrets))).await?
     };
+
     let namespaces: Vec<_> = sources.iter().map(|source| &source.namespace).collect();
     let rendered = adapter::cached(app, ctx, &namespaces, &inputs.join(" "), render).await?;
     for (namespace, served) in &leaves {
         adapter::record_read(app, ctx, namespace, served, rendered.revision);
     }
+
     let mut response = rendered.to_response(match format {
         None | Some(SpringFileFormat::Json) => reply::JSON_CONTENT_TYPE,
         Some(SpringFileFormat::Yaml | SpringFileFormat::Properties) => {
@@ -240,6 +245,7 @@ fn source_namespaces(
     let is_readable = |path: &NamespacePath| is_allowed(namespaces, actor, Action::ReadPublished, path);
     let profiles = target.profile_namespaces();
     let profiles: Vec<_> = profiles.filter(|(path, _)| namespaces.contains_key(path)).collect();
+
     let mut inherited = BTreeSet::new();
     for application in &target.applications {
         let own = profiles.iter().map(|(path, _)| path);
@@ -252,6 +258,7 @@ fn source_namespaces(
             );
             return Err(Problem::new(ProblemType::NotFound, detail).field("application"));
         }
+
         // Respond 403 for an unreadable profile. After a 404, or with the profile left out, the application would start
         // with another environment's configuration.
         if let Some(unreadable) = views.iter().find(|view| !is_readable(view)) {
@@ -259,16 +266,20 @@ fn source_namespaces(
                 format!("the caller may not read {unreadable}; grant the viewer role there, or drop the profile");
             return Err(Problem::new(ProblemType::Forbidden, detail).field("profiles"));
         }
+
         if views.is_empty() {
             views.push(application);
         }
         inherited.extend(views.into_iter().flat_map(|view| inheritance_layers(namespaces, view)));
     }
+
+    // A namespace that is listed more than once keeps only its place of highest precedence.
     let profiles = profiles.into_iter().map(|(path, name)| (path, Some(name.to_owned())));
     let applications = target.applications.iter().map(|path| (path.clone(), None));
     let ancestors: Vec<_> = inherited.iter().map(|path| (path.clone(), None)).collect();
     let all = ancestors.into_iter().chain(applications).chain(profiles).rev();
     let all = all.filter(|(path, _)| inherited.remove(path));
+
     let source = |(namespace, profile)| SourceNamespace {
         is_readable: is_readable(&namespace),
         is_isolated: namespaces
@@ -378,6 +389,7 @@ fn render(
             let detail = format!("{namespace} has inherit: false and no keys; publish its values, or delete it");
             return Err(Problem::new(ProblemType::NotAcceptable, detail).field("profiles"));
         }
+
         let mut keys = Vec::new();
         for row in rows {
             let version = decrypt_version(secrets, row.version)?;
@@ -394,6 +406,7 @@ fn render(
             keys,
         });
     }
+
     let property_sources = build_ordered_sources(&target, &layers).map_err(|error| error.to_problem())?;
     let body = match format {
         Some(format) => render_ordered_file(property_sources, format).into_bytes(),
@@ -405,6 +418,7 @@ fn render(
             version: contents.changed.to_string(),
         })?,
     };
+
     Ok(RenderedView {
         revision: contents.revision,
         ..RenderedView::new(body, contents.has_secrets)

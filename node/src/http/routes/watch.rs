@@ -47,9 +47,11 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     };
     let values = ctx.bool_parameter("values")?;
     let resume_after = resume_position(ctx)?;
+
     check_readable(app, ctx, &scope.namespace).await?;
     let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
     let start = resolve_start(app, resume_after).await?;
+
     // A stream keeps an application listed as a reader. People's streams belong to the console.
     let is_reader = values
         || !ctx.authenticated()?.person.principal.is_human()
@@ -57,6 +59,7 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let reader = is_reader
         .then(|| app.reader_entry(ctx, &scope.namespace, ReadScope::Own))
         .flatten();
+
     let staged = StagedWatch::new(Application::of_request(app, ctx), filter, start.position().index);
     let watcher = app.feed.watch(permit, scope, staged.feed_filter(), start.position());
     let validator = values.then(|| Box::new(app.validator().clone()));
@@ -68,6 +71,8 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         start,
     );
     let response = stream_response(ctx, stream);
+
+    // Every frame that is sent counts as a read.
     let Some(reader) = reader else {
         return Ok(response);
     };

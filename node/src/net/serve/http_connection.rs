@@ -116,6 +116,7 @@ async fn serve_session<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     let Some(is_http2) = Box::pin(session.wait_for_first_bytes(socket.is_http2())).await else {
         return Ok(());
     };
+
     let service = || {
         let session = Arc::clone(&session);
         service_fn(move |request| session.call(request).map(Ok::<_, Infallible>))
@@ -124,11 +125,13 @@ async fn serve_session<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         let mut served = Box::pin(protocols.http2.serve_connection(TokioIo::new(socket), service()));
         return Ok(Box::pin(session.run(served.as_mut(), http2::Connection::graceful_shutdown)).await?);
     }
+
     loop {
         let mut served = Box::new(protocols.http1.serve_connection(TokioIo::new(socket), service()));
         let result = Box::pin(session.run(Pin::new(&mut *served), http1::Connection::graceful_shutdown)).await;
         let waiting;
         (socket, waiting) = take_over(served.into_parts());
+
         match waiting {
             None => return Ok(result?),
             Some(Waiting::Stream(body)) => return Ok(Box::pin(send_body(socket, body)).await?),
@@ -139,6 +142,7 @@ async fn serve_session<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
                     response = response => response,
                     () = socket.disconnected() => return Ok(()),
                 };
+
                 let is_last = is_last || session.stop.is_cancelled();
                 if !Box::pin(send_response(&mut socket, response, is_last)).await?
                     || !Box::pin(session.wait_for_request(&mut socket)).await
@@ -248,6 +252,7 @@ impl Session {
         let (client, version) = (&self.client, request.version());
         let (mut request, unread) = linger::track_unread_body(request.map(Body::new));
         let in_flight = client.connection.begin_request();
+
         let address = client.proxies.client_address(client.remote.0, request.headers());
         request.extensions_mut().insert(RemoteAddress(address));
         request.extensions_mut().insert(client.connection.clone());
@@ -257,6 +262,7 @@ impl Session {
         if let Some(certificates) = client.certificates.clone() {
             request.extensions_mut().insert(certificates);
         }
+
         self.router.clone().call(request).map(move |response| {
             let Ok(mut response) = response;
             let drain = unread.into_drain();
@@ -266,6 +272,7 @@ impl Session {
                     .headers_mut()
                     .insert(CONNECTION, HeaderValue::from_static("close"));
             }
+
             // hyper reads the body that is being drained, so it must keep the connection.
             if let Some(drain) = drain {
                 let still_in_flight = in_flight.extend();
@@ -278,6 +285,7 @@ impl Session {
             {
                 response = response.map(|body| takeover.take_stream(body));
             }
+
             response.map(|body| ResponseBody::new(body, version, in_flight))
         })
     }

@@ -160,6 +160,7 @@ impl Destination {
     pub(super) async fn put_file(&self, location: &str, from: &Path) -> Result<StoredFile, DestinationError> {
         let mut source = fs::File::open(from).await.map_err(file_error("open", from))?;
         let mut hasher = FileHasher::default();
+
         match self {
             Self::Folder(dir) => {
                 let path = dir.join(location);
@@ -171,6 +172,7 @@ impl Destination {
                 flush_and_sync(output, &path).await?;
                 sync_dir(&parent).await?;
             }
+
             Self::Bucket { store, prefix } => {
                 let to = Self::object_path(prefix, location);
                 let first = hasher.read_chunk(&mut source, from).await?.unwrap_or_default();
@@ -192,6 +194,7 @@ impl Destination {
                 }
             }
         }
+
         Ok(StoredFile {
             bytes: hasher.bytes,
             crc32c: hasher.crc32c,

@@ -71,6 +71,7 @@ impl Checker {
         let Some(inputs) = loading.await?? else {
             return Ok(None);
         };
+
         let asking = tokio::time::timeout(CHECK_TIMEOUT, Box::pin(self.ask_forge(id, &inputs))).await;
         let error = match asking.unwrap_or_else(|_| Err(CheckError::unavailable(TIMED_OUT))) {
             Ok(command) => match self.propose_if_changed(id, command).await? {
@@ -83,9 +84,12 @@ impl Checker {
             },
             Err(error) => error,
         };
+
+        // The request is not verified. What remains is to report why, and who wrote the change.
         let is_silent = error == CheckError::unavailable(TIMED_OUT);
         let check = error.into_check(&inputs.source.forge);
         let is_unavailable = matches!(check, PullRequestCheck::ForgeUnavailable(_));
+
         let finding = tokio::time::timeout(WRITERS_TIMEOUT, Box::pin(self.find_writers(&inputs)));
         let mut writers = if is_silent { None } else { finding.await.ok().flatten() };
         if let Some(writers) = &mut writers {
@@ -93,6 +97,7 @@ impl Checker {
             // as incomplete, though, so a machine's request still needs its extra approval.
             writers.is_complete &= !is_unavailable;
         }
+
         let request_id = id.clone();
         let command = Command::ReportPullRequestCheck(ReportPullRequestCheck {
             request_id,

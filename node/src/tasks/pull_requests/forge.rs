@@ -322,6 +322,7 @@ impl Repository<'_> {
                 truncate(&self.source.files.join(", "), 256)
             )));
         }
+
         let (writers, activity) = if self.is_by_content {
             history.pushers.clear();
             let mut parts: BTreeSet<_> = change.diff.values.keys().cloned().map(Some).collect();
@@ -340,6 +341,8 @@ impl Repository<'_> {
         };
         let pushers = writers.is_complete.then_some(writers.pushers);
         let mut is_established = pushers.is_some();
+
+        // Only an approval that is its reviewer's latest review is matched with the change that it saw.
         history.reviews.sort_by_key(|(review, _)| review.submitted_at);
         let mut reviews = Vec::<ForgeReview>::new();
         for (mut review, commit) in history.reviews.into_iter().rev() {
@@ -357,6 +360,8 @@ impl Repository<'_> {
             reviews.push(review);
         }
         reviews.reverse();
+
+        // The forge may not have recorded a recent merge yet, so the gaps in the evidence need not be final.
         let (merge_commit, merged_at) = (pull.merge_commit()?, history.merged_at.unwrap_or_default());
         let is_recent = now().as_millis() - merged_at.as_millis() < RECORDING_MS;
         if !is_established && approved_at.is_some() && is_recent && !self.is_recorded(&activity, &merge_commit).await? {
@@ -366,6 +371,7 @@ impl Repository<'_> {
             );
             return Err(CheckError::Unavailable(predicate));
         }
+
         Ok(MergedPullRequest {
             number: pull.number,
             commit: change.commit.into(),

@@ -66,6 +66,7 @@ impl Queue {
         let lineages: BTreeMap<_, _> = enabled
             .map(|namespace| (namespace.path.clone(), lineage(namespaces, &namespace.path)))
             .collect();
+
         let ids = if lineages.is_empty() {
             Vec::new()
         } else {
@@ -75,6 +76,8 @@ impl Queue {
             ]
             .concat()
         };
+
+        // Remember each request's namespace, so that a request is loaded only once.
         let mut known = BTreeMap::new();
         for id in ids {
             let path = if let Some(path) = self.known.remove(&id) {
@@ -85,6 +88,7 @@ impl Queue {
             };
             known.insert(id, path);
         }
+
         let cluster = view.cluster()?;
         let [before, after] = [&self.cluster, &cluster].map(|cluster| cluster.as_ref().map(|it| &it.identity));
         let has_same_identity = before == after;
@@ -99,6 +103,7 @@ impl Queue {
             Some((id.clone(), pending))
         });
         self.pending = pending.collect();
+
         self.position = view.applied_position();
         self.namespaces = Arc::downgrade(namespaces);
         (self.cluster, self.lineages, self.known) = (cluster, lineages, known);

@@ -110,6 +110,7 @@ async fn walk_back(
         baseline.find_coverage(manifest, &changes)
     };
     let mut coverage = cover(candidates);
+
     let (mut pages, mut order) = (
         repository.closed_pull_requests(),
         MergeOrder::new(baseline.merged_after()),
@@ -121,6 +122,7 @@ async fn walk_back(
                  review it in Confman"
             )));
         }
+
         order.add_page(pages.next().await?.unwrap_or_default(), pages.has_next());
         while let Some((merged_at, pulls)) = order.pop_newest() {
             let known = candidates.len();
@@ -136,6 +138,7 @@ async fn walk_back(
                     })?;
                 candidates.extend(change.map(|change| (merged_at, pull, change)));
             }
+
             if candidates.len() > known {
                 coverage = cover(candidates);
             }
@@ -144,6 +147,7 @@ async fn walk_back(
             }
         }
     }
+
     match coverage {
         Ok(coverage) => Ok(coverage),
         Err(why) => Err(CheckError::NotCovered(

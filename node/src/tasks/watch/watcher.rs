@@ -89,6 +89,7 @@ impl Watcher {
                 return WatcherEvent::Change(change);
             }
             self.position = self.position.max(self.backlog_until);
+
             // Mark as seen before polling, so that any later change wakes the wait below.
             self.notification.borrow_and_update();
             match self.feed.next(&self.scope, self.position) {
@@ -98,6 +99,7 @@ impl Watcher {
                         return WatcherEvent::Change(change);
                     }
                 }
+
                 NextChange::Lagged => {
                     let (scope, filter) = (self.scope.clone(), self.filter.clone());
                     match self.feed.scan(scope, filter, self.position).await {
@@ -111,6 +113,7 @@ impl Watcher {
                         }
                     }
                 }
+
                 NextChange::Pending => {
                     if self.notification.changed().await.is_err() {
                         return WatcherEvent::Closed(ClosedReason::Stopping);
@@ -119,6 +122,7 @@ impl Watcher {
                         return WatcherEvent::Woken;
                     }
                 }
+
                 NextChange::Closed(reason) => return WatcherEvent::Closed(reason),
             }
         }

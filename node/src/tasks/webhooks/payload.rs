@@ -104,6 +104,7 @@ impl EventDetails {
         let key = audit_event.resource.key.as_ref().filter(|_| keys.is_none());
         let value_digest = change.and_then(|change| change.new_digest);
         let digest = workflow.map(|workflow| workflow.digest).or(value_digest);
+
         let terms = workflow.map(|workflow| workflow.terms).unwrap_or_default();
         let is_by_leader = terms.expires_after.is_some() && audit_event.actor.principal == Principal::nodes();
         let is_activation = terms.standby.is_some() && event == WebhookEvent::Published;
@@ -112,11 +113,14 @@ impl EventDetails {
         // The text after the colon is the reviewer's own comment.
         let cause = audit_event.comment.as_deref().filter(|_| is_automatic);
         let cause = cause.and_then(|it| if is_activation { it.split(": ").next() } else { Some(it) });
+
         let pull = workflow.and_then(|workflow| workflow.pull_request.as_deref());
         let last_approval = pull.and_then(|pull| pull.approvals.last());
         let actor = last_approval.map_or(&audit_event.actor.principal, |approval| &approval.principal);
+
         let detail = audit_event.detail();
         let is_waiting = event == WebhookEvent::Submitted && detail.kind == AuditKind::RolloutMoved;
+
         Self {
             event: if is_waiting {
                 WebhookEvent::RolloutWaiting
@@ -229,6 +233,7 @@ impl EventDetails {
         let cause = self.cause.as_deref().map(to_shown);
         let mark = if self.is_unreviewed { ", unreviewed" } else { "" };
         let state = self.state.as_ref().map(|state| format!("{state}{mark}"));
+
         let fields = [
             ("Namespace", Some(self.namespace.as_str())),
             ("Key", key.as_deref()),
@@ -244,6 +249,7 @@ impl EventDetails {
             ("Cluster", Some(self.cluster_id.as_str())),
         ];
         let present = fields.into_iter().filter_map(|(name, text)| Some((name, text?)));
+
         let changes = self
             .changes
             .iter()
@@ -251,6 +257,7 @@ impl EventDetails {
         let omitted = Some(self.omitted_pull_requests()).filter(|omitted| *omitted > 0);
         let pulls = self.latest_pull_requests().map(describe_pull_request);
         let pulls = pulls.chain(omitted.map(|omitted| format!("and {omitted} earlier")));
+
         present
             .map(|(name, text)| (name, sanitize(text)))
             .chain(changes)

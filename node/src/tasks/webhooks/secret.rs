@@ -105,6 +105,7 @@ impl WebhookSecrets {
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
+
             let (subtree, exact) = (line.strip_prefix("namespace:"), line.strip_prefix("only:"));
             if let Some(path) = subtree.or(exact) {
                 let path = NamespacePath::parse(path.trim()).map_err(|_| invalid("this is no namespace path"))?;
@@ -135,6 +136,7 @@ impl WebhookSecrets {
                 return Err(invalid("expected namespace:, only:, token:, ca: or whsec_"));
             }
         }
+
         let (namespace, includes_descendants) = namespace.ok_or(WebhookSecretError::NoNamespace)?;
         Ok(Self {
             namespace,

@@ -25,6 +25,7 @@ pub(in crate::http::routes) fn find(
     let Some(index) = request.published_index() else {
         return Ok(Vec::new());
     };
+
     let may_read = |path: &NamespacePath| is_allowed(view.namespaces(), caller, Action::ReadPublished, path);
     let mut owners = relatives(view.namespaces(), &request.namespace).into_iter();
     let Some(topmost) = owners.find(|owner| owner.rollout.is_some() && may_read(&owner.path)) else {
@@ -35,6 +36,7 @@ pub(in crate::http::routes) fn find(
     } else {
         &request.namespace
     };
+
     let range = AuditRange {
         from: Bound::Included(AuditPosition { index, seq: 0 }),
         to: Bound::Unbounded,
@@ -42,6 +44,7 @@ pub(in crate::http::routes) fn find(
         limit: 1,
         walk: MAX_EVENTS,
     };
+
     let names = ReadableNames::new(view, Some(caller));
     let mut steps = Vec::new();
     let mut last_index = None;

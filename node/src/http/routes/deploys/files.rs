@@ -48,6 +48,7 @@ impl Plan {
             },
             obstacle: None,
         };
+
         let own = view.namespaces().get(namespace);
         let scopes = own
             .map(|own| DeployScopes::from_labels(&own.settings.labels))
@@ -56,10 +57,12 @@ impl Plan {
         let Some(scope) = scopes.0.get(&request.config_map) else {
             return Ok(plan);
         };
+
         let keys = FileKeys::load(view, namespace, scope.prefix())?;
         let lineage = lineage(view.namespaces(), namespace);
         let withheld = withheld_from_config_maps(&lineage);
         let schemas = validator.schema_set_in(view, namespace)?;
+
         for (name, file) in &request.files {
             let key = keys.find(name)?;
             let mut value = file
@@ -67,6 +70,7 @@ impl Plan {
                 .as_ref()
                 .map(|content| to_value(name, content))
                 .transpose()?;
+
             if scope.covers(&key) {
                 let base = DeployBase::load(view, &withheld, namespace, &key)?;
                 if base.is_secret || schemas.key_rules(key.as_str()).is_masked() {
@@ -75,11 +79,13 @@ impl Plan {
                 if base.unfinished.is_none() && base.value.as_ref().map(file_content) == file.content {
                     continue;
                 }
+
                 let (before, text) = (file.before, value.clone());
                 let change = DeployedValue { before, value: text };
                 if request.is_applied || !DeployBase::is_trial(view, &lineage, &key, &change)? {
                     plan.obstacle = plan.obstacle.or_else(|| base.find_obstacle(&key, before));
                 }
+
                 if let Some(text) = &value
                     && let Some(typed) = file.content.as_ref().and_then(to_typed_value)
                 {
@@ -92,6 +98,7 @@ impl Plan {
                     }
                 }
             }
+
             let before = file.before;
             plan.command.changes.insert(key, DeployedValue { before, value });
         }

@@ -73,6 +73,8 @@ pub(super) fn read(
         Subresource::Whole => {
             let (namespaces, cluster) = (app.reader.state().namespaces(), app.reader.state().cluster());
             let mut view = super::namespace_view(&namespaces, namespace, cluster.as_deref());
+
+            // Descendants that the caller may not read are only counted.
             let caller = ctx.authenticated()?;
             let below = descendant_namespaces(&namespaces, &namespace.path).map(|(path, _)| path);
             let hidden = below.filter(|path| !is_allowed(&namespaces, caller, Action::ReadPublished, path));
@@ -80,8 +82,10 @@ pub(super) fn read(
                 effective.hidden_descendants = Some(hidden.count()).filter(|count| *count > 0);
                 effective.warnings.extend(stored_warnings);
             }
+
             reply::json(&view)
         }
+
         Subresource::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),
         }),

@@ -29,6 +29,7 @@ pub(super) fn leave_out(
             format!("a change that has failed or is not proven yet is withheld, and {why}; revert or retry it");
         Ok(Err(Problem::new(ProblemType::NotAcceptable, detail)))
     };
+
     let mut held = served.clone().unwrap_or_default();
     let mut history = History::new(view);
     for (index, layer) in indexes
@@ -43,6 +44,7 @@ pub(super) fn leave_out(
             if current != number && history.at(layer, &key, current)?.original != number {
                 continue;
             }
+
             // The version before it may be a temporary one that has ended since.
             let beneath = history.at(layer, &key, number - 1)?.number;
             let previous = match view.version(layer, &key, beneath)? {
@@ -56,6 +58,7 @@ pub(super) fn leave_out(
             held.set_version(layer, key, previous);
         }
     }
+
     match validator.first_new_violation(view, namespace, served, held.clone()) {
         Ok(Some(violation)) => refuse(format!(
             "the later changes would violate the schema without it: {violation}"

@@ -93,6 +93,7 @@ fn plan_edits(
     let view = gate.view;
     let layers = inheritance_layers(view.namespaces(), target);
     let held = Served::permanent(target).held_values(view)?;
+
     let mut plan = PromotionPlanView::default();
     let mut history = History::new(view);
     let mut budget = MAX_MERGE_COST;
@@ -100,6 +101,7 @@ fn plan_edits(
         let live = view.effective_version(&layers, &key)?;
         let permanent = view.with_held_values(held.clone(), || view.effective_version(&layers, &key))?;
         let good = last_good(view, &mut history, &layers, &key, permanent.as_ref())?;
+
         // A secret is not even compared with the edit, since the outcome would confirm a guess.
         if edit.is_secret
             || gate.is_secret_key(target, &key)
@@ -108,6 +110,7 @@ fn plan_edits(
             plan.secrets.push(key);
             continue;
         }
+
         let current = good.as_ref().and_then(|version| version.value.as_ref());
         let is_own = good.as_ref().is_some_and(|version| version.namespace == *target);
         let expected_version = view.live_head(target, &key)?.map_or(0, |head| head.number);
@@ -128,6 +131,7 @@ fn plan_edits(
             }
             Err(conflict) => conflict,
         };
+
         let file = text.map(|text| ConflictedFile {
             key: key.clone(),
             expected_version,
@@ -184,6 +188,7 @@ fn apply(
     if current == before || current == after {
         return Ok(after.cloned());
     }
+
     let whole = |message: &str| Conflict {
         message: message.to_owned(),
         excerpt: format!(
@@ -196,11 +201,13 @@ fn apply(
     let Some(theirs) = current else {
         return Err(whole("the request changed a value that the target does not have"));
     };
+
     let longest = [before, after, current].into_iter().flatten().map(count_lines).max();
     let cost = longest.unwrap_or(0).min(MAX_LINES).pow(2);
     *budget = budget
         .checked_sub(cost)
         .ok_or_else(|| Conflict::without_lines("too many long files to merge at once; promote this key separately"))?;
+
     if let Some((before, after)) = before.zip(after) {
         match ValueEdit::new(key, before, after).apply_to(theirs) {
             Ok(merged) => return Ok(Some(merged)),
@@ -214,6 +221,8 @@ fn apply(
             Err(None) => {}
         }
     }
+
+    // The edit does not apply. The merge only serves to name the members that conflict.
     let merged = after.and_then(|ours| merge(key, before, ours, theirs));
     let members = merged.map(|merged| merged.conflicts.join(", ")).unwrap_or_default();
     Err(if members.is_empty() {

@@ -131,11 +131,13 @@ fn of_request(
             "{namespace} has no publish request {id}; promote from the request's own namespace"
         )));
     };
+
     let delivery = delivery::of_request(&mut PageHistory::new(gate.view), caller, &request)?;
     if let Some(why) = refusal(&request, delivery.as_ref()) {
         return Ok(Err(format!("publish request {id} {why}")));
     }
     let delivery = note_if_unmonitored(gate.view, namespace, request.published_index().unwrap_or(0), delivery)?;
+
     let mut changes = changes_of(&mut History::new(gate.view), &request)?;
     let known: BTreeSet<&ConfigKey> = changes.iter().map(|change| change.key).collect();
     if let Some(key) = query.keys.iter().find(|key| !known.contains(key)) {
@@ -144,11 +146,13 @@ fn of_request(
         )));
     }
     changes.retain(|change| query.keys.is_empty() || query.keys.contains(change.key));
+
     if let Some((key, revert)) = find_revert(gate.view, &request, changes.iter().map(|change| change.key))? {
         return Ok(Err(format!(
             "publish request {id} was reverted in {key} by {revert}; {PROMOTE_OTHERS}"
         )));
     }
+
     let mut source = PromotionSourceView {
         reason: request.reason().map(str::to_owned),
         ..PromotionSourceView::default()
@@ -161,6 +165,7 @@ fn of_request(
                 "what publish request {id} did to {key} is no longer stored; promote the key's current value"
             )));
         };
+
         let is_gone = !edit.sensitive && is_partly_dropped(gate, &request, &change)?;
         // Before cluster version 7 no revert is recorded, so whatever looks like one stops the promotion.
         if is_gone && !gate.view.has(Feature::RecordedReverts)? {
@@ -168,6 +173,7 @@ fn of_request(
                 "{key} no longer has all of publish request {id}; {PROMOTE_OTHERS}"
             )));
         }
+
         source.edits.push(edit);
         let dropped = is_gone.then(|| DeliveryView {
             message: DROPPED.to_owned(),
@@ -181,6 +187,7 @@ fn of_request(
             });
         }
     }
+
     source.summary = summarize(&source.progress);
     if has_dropped {
         source.summary = format!("{}, {DROPPED}", source.summary);

@@ -298,6 +298,7 @@ impl ActionFinder {
         if !(has_channel && self.may(view, Action::Submit, path)) {
             return Ok(None);
         }
+
         let (changes, has_conflicts) = match plan_revert(&self.gate(view), request, path, &[])? {
             Ok(changes) => (changes, false),
             Err(refusal) => {
@@ -311,6 +312,7 @@ impl ActionFinder {
                 )
             }
         };
+
         let Some(mut spec) = RequestSpec::from_changes(path.to_string(), changes) else {
             return Ok(None);
         };
@@ -318,6 +320,7 @@ impl ActionFinder {
         let Some((revert, cluster)) = self.rehearse_submission(view, path, spec.clone())?.zip(view.cluster()?) else {
             return Ok(None);
         };
+
         let mut action = offer(ActionKind::Revert, request);
         if *path != request.namespace {
             action.namespace.clone_from(path);
@@ -326,9 +329,11 @@ impl ActionFinder {
         if has_conflicts {
             action.command.push_str(" --resolve");
         }
+
         if revert.state == RequestState::Published {
             return Ok(None);
         }
+
         let effect = revert.compute_effect(view, &lineage)?;
         let is_frozen_below = effect
             .as_ref()
@@ -341,6 +346,8 @@ impl ActionFinder {
         if !needs_urgency && !may_wait_in_rollout(view, &revert, request)? {
             return Ok(Some(with_approvals(action, missing)));
         }
+
+        // The revert would be refused or could be held up, so try it as an urgent one.
         spec.terms.urgent = true;
         let Some(urgent) = self.rehearse_submission(view, path, spec)? else {
             return Ok((!needs_urgency).then(|| with_approvals(action, missing)));
@@ -349,6 +356,7 @@ impl ActionFinder {
             let freezes = urgent.freezes_to_pass(&lineage, effect.as_ref(), &cluster, now());
             missing = assess_approval(&urgent, &lineage, &cluster.identity, &self.caller.login, &freezes).missing_after;
         }
+
         action.urgent = true;
         action.command.push_str(" --urgent");
         Ok(Some(with_approvals(action, missing)))
@@ -386,6 +394,7 @@ impl ActionFinder {
         else {
             return Ok(None);
         };
+
         // Before cluster version 5, a decision cannot name its change, and would hit the running ones.
         let can_name = view.has(Feature::UnsettledChanges)?;
         let would_miss =
@@ -393,6 +402,7 @@ impl ActionFinder {
         if !can_name && would_miss {
             return Ok(None);
         }
+
         let request = RequestId::parse(&change.id()).ok().filter(|_| can_name);
         let decision = if kind == ActionKind::Abort {
             RolloutDecision::Abort
@@ -414,6 +424,7 @@ impl ActionFinder {
         let Some(Ok(Outcome::RolloutMoved { revision, decided })) = self.rehearse(view, command)? else {
             return Ok(None);
         };
+
         let has_moved = !decided.is_empty() || revision != rollout.revision;
         let stored = request.as_ref().map_or(Ok(None), |id| view.request(id))?;
         let name = stored.as_ref().and_then(object_name);
@@ -466,6 +477,7 @@ fn may_wait_in_rollout(
         let is_other = change.namespace == *path && change.request_id.as_ref() != Some(&reverted.id);
         is_other && !change.has_failed() && change.bases.keys().any(|key| keys.contains(key))
     };
+
     // There is no hurry while a rollout keeps all of a failed change, and all that follows it, from every application.
     let governing = governing_rollout(iter_ancestry(view.namespaces(), path));
     if let Some((_, rollout)) = governing
@@ -479,6 +491,7 @@ fn may_wait_in_rollout(
     {
         return Ok(false);
     }
+
     let mut has_rollout_below = false;
     for owner in relatives(view.namespaces(), path) {
         let Some(rollout) = owner.active_rollout() else {
@@ -492,6 +505,7 @@ fn may_wait_in_rollout(
     if !has_rollout_below {
         return Ok(false);
     }
+
     for id in view.expiring_ids_in_subtree(path) {
         if let Some(temporary) = view.request(&id)?
             && temporary.namespace.is_below(path)

@@ -54,6 +54,7 @@ impl OwnRequests {
         };
         let share = |total: usize| total.div_ceil(roots.len());
         let mut active = BTreeSet::new();
+
         for root in roots {
             let range = RequestRange {
                 below: root,
@@ -67,6 +68,8 @@ impl OwnRequests {
             let keep = |it: PublishRequest| it.contributors.contains(author).then(|| (it.id.clone(), it));
             let open = view.list_requests_in_subtree(range, MAX_CANDIDATES, &mut budget, keep)?;
             own.requests.extend(open.items);
+
+            // The audit log also finds requests that have closed recently.
             let range = AuditRange {
                 from: Bound::Unbounded,
                 to: Bound::Unbounded,
@@ -88,6 +91,8 @@ impl OwnRequests {
                 FilterAction::PassOver
             })?;
         }
+
+        // Load the requests with the latest events first, as far as the limits allow.
         let (most, mut bytes) = (own.requests.len() + MAX_CANDIDATES, 0);
         for (_, id) in active.into_iter().rev() {
             if own.requests.len() == most || bytes > MAX_READ_BYTES {
@@ -127,6 +132,7 @@ impl OwnRequests {
         if request.state == RequestState::Withdrawn {
             return Ok(Vec::new());
         }
+
         let comments = view.comments(&request.id)?;
         let is_own = |who: &Principal| request.contributors.contains(who);
         let answered_at = comments.iter().rfind(|it| is_own(&it.author)).map(|it| it.at);
@@ -139,10 +145,12 @@ impl OwnRequests {
             !is_settled && is_recent && !is_system(&comment.author)
         });
         let question = question.map(|it| note("question", Some(&it.author), it.at, Some(&it.text)));
+
         let setback = self.setback(view, request)?;
         let setback = setback.filter(|it| it.at > answered_at && it.at >= Some(self.since));
         let mut found: Vec<_> = setback.into_iter().chain(question).collect();
         found.retain(|it| !self.is_followed_up(request, it.at));
+
         let problem = request.standby_problem(now()).filter(|_| !is_outdated);
         found.extend(problem.map(|problem| AttentionView {
             kind: "standby".to_owned(),

@@ -161,6 +161,7 @@ impl Search<'_, '_> {
         if layers.is_empty() || self.found.len() >= MAX_CARRIERS {
             return Ok(());
         }
+
         let key = change.key;
         let edits = self.edits_of(change)?;
         let mut had_before = BTreeMap::new();
@@ -170,6 +171,7 @@ impl Search<'_, '_> {
         {
             had_before.extend(edits.fates_in(Some(&own)));
         }
+
         for layer in layers {
             let id = layer
                 .request_id
@@ -181,6 +183,7 @@ impl Search<'_, '_> {
             let Some(version) = self.gate.view.version(namespace, key, layer.number)? else {
                 continue;
             };
+
             match edits.as_ref().filter(|_| !self.gate.is_secret(&version)) {
                 Some(edits) if let Some(value) = &version.value => match new_fate(edits, value, &had_before) {
                     Fate::Kept => {

@@ -42,6 +42,7 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
         let detail = "a publish request takes approve, reject, withdraw, publish and undo";
         Problem::new(ProblemType::NotFound, detail).field("action")
     })?;
+
     let (request, incoming) = begin_write(app, ctx, body).await?;
     let decision_body: DecisionBody = if incoming.bytes.is_empty() {
         DecisionBody::default()
@@ -49,6 +50,7 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
         body::expect_json(ctx.headers())?;
         body::parse_request(&incoming.bytes)?
     };
+
     let review = AuthenticatedReview {
         actor: incoming.actor.clone(),
         digest: reviewed_digest(decision, decision_body.digest, &request)?,
@@ -60,6 +62,7 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
         let is_approval = decision == Decision::Approve;
         command = Command::DecideErasure(DecideErasure { is_approval, review });
     }
+
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
@@ -67,6 +70,7 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     if request.state == RequestState::Superseded {
         return Err(superseded_problem(&request));
     }
+
     let mut view = view_after_write(app, ctx, *request, result.index).await?;
     if decision == Decision::Undo && shows_delivery(ctx.headers()) {
         // The undo has taken effect, so ignore a failure to catch up.

@@ -36,6 +36,7 @@ pub(super) fn compute_for_caller(
             idempotency: None,
             command: decision_command(decision, request.id.clone(), review),
         };
+
         let rejected = check_review_permission(view, position, &proposal)?
             .as_ref()
             .map(RefusalView::from_rejection);
@@ -46,12 +47,14 @@ pub(super) fn compute_for_caller(
             })
         }))
     };
+
     // A governance change made through a Kubernetes object can be approved or rejected there, but not withdrawn.
     let governance_withdrawal =
         (is_kubernetes_login && request.object.is_none() && request.erasure().is_none()).then(|| RefusalView {
             code: "kubernetesLogin".to_owned(),
             message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),
         });
+
     Ok(RefusalsView {
         approve: denial(Decision::Approve)?,
         reject: denial(Decision::Reject)?,

@@ -123,6 +123,7 @@ impl RequestListQuery {
             Some(text) => NamespacePath::parse(text)
                 .map_err(|error| bad_parameter("namespace", &format!("is no namespace: {error}")))?,
         };
+
         let is_open = ctx.parameter("state") == Some("open");
         let is_active = ctx.parameter("state") == Some("active");
         let state = ctx
@@ -130,11 +131,13 @@ impl RequestListQuery {
             .filter(|_| !is_open && !is_active)
             .map(parse_state)
             .transpose()?;
+
         let words = ctx.parameter("q").unwrap_or("").split_whitespace();
         let words: Vec<String> = words.map(fold).map(show_keys).collect();
         if words.len() > MAX_WORDS {
             return Err(bad_parameter("q", "has too many words").limit(format!("{MAX_WORDS} words")));
         }
+
         let submitter = ctx.parameter("submitter").map(Principal::parse).transpose();
         let submitter = submitter.map_err(|error| bad_parameter("submitter", &format!("is no principal: {error}")))?;
         let waiting_for = match ctx.parameter("waiting-for") {
@@ -144,6 +147,7 @@ impl RequestListQuery {
             Some("author") => Some(Waiting::Author),
             Some(_) => return Err(bad_parameter("waiting-for", "must be me or author")),
         };
+
         Ok(Self {
             actor: ctx.authenticated()?.clone(),
             subtree,
@@ -209,6 +213,7 @@ impl RequestListQuery {
         if self.is_active {
             return self.read_active_page(view, limit);
         }
+
         let (subtrees, ancestors) = self.find_sources(view);
         let sources = RequestSources {
             subtrees: subtrees.roots(),
@@ -219,6 +224,7 @@ impl RequestListQuery {
             items: limits::REQUESTS_SCANNED.value,
             bytes: MAX_READ_BYTES,
         };
+
         let cluster = view.cluster()?;
         let mut history = PageHistory::new(view);
         let page = view.list_requests(sources, self.before.as_ref(), limit, &mut budget, |request| {
@@ -234,6 +240,7 @@ impl RequestListQuery {
                     .transpose(),
             }
         })?;
+
         Ok(confman_store::Page {
             items: page.items.into_iter().collect::<Result<_, _>>()?,
             next: page.next,

@@ -39,9 +39,11 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     let (submission, is_change_set) = parse_body(&body::to_utf8(ctx.headers(), bytes.clone())?)?;
     let terms = submission.terms();
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Submit, &submission.namespace).await?;
+
     if (submission.reverts.is_none() || submission.changes.is_some()) && !submission.resolved.is_empty() {
         return Err(invalid_changes("give resolved only together with reverts, and without changes").field("resolved"));
     }
+
     let mut expected_revision = submission.expected_revision;
     let changes = match (submission.changes, &submission.reverts, submission.restore_to) {
         (Some(changes), reverts, None) => {
@@ -62,6 +64,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         (Some(_) | None, _, _) => return Err(invalid_changes("give exactly one of changes, reverts and restoreTo")),
     };
     check_key_count(changes.len())?;
+
     let spec = RequestSpec::from_changes(submission.namespace.to_string(), changes);
     let records_reverts = app.reader.state().cluster_version() >= Feature::RecordedReverts.version();
     let command = Command::OpenRequest(OpenRequest {
@@ -79,16 +82,19 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         resubmits: submission.resubmits,
         verdict: None,
     });
+
     if is_dry_run {
         let unrecorded = submission.reverts.filter(|_| !records_reverts);
         // Boxed, so that a real submission keeps a small future.
         return Box::pin(dry_run(app, ctx, submission.namespace, command, unrecorded)).await;
     }
+
     let warnings = warnings_before_write(app, Some(ctx.authenticated()?), &command).await;
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
     };
+
     let location = HeaderValue::try_from(format!("{PREFIX}{}", request.id));
     let view = view_after_submission(app, ctx, *request, result.index, warnings).await?;
     let mut response = write::json_response(StatusCode::CREATED, &view, result.index)?;
@@ -113,6 +119,7 @@ async fn dry_run(
         validator.prepare(&mut command)?;
         Ok::<_, ValidationError>(state.read(|view| validator.dry_run(view, command))??)
     });
+
     let outcome = match outcome.await? {
         Ok(outcome) => outcome,
         Err(ValidationError::Refused(rejection)) => {
@@ -123,11 +130,13 @@ async fn dry_run(
             return Err(storage_problem(&error));
         }
     };
+
     let Outcome::Request(mut request) = outcome else {
         return Err(reply::unexpected_outcome(&outcome));
     };
     // Replace the generated ID, because a real request at the next log index could get the same one.
     request.id = RequestId::parse("dry-run").map_err(|error| storage_problem(&error))?;
+
     let mut leftovers = Vec::new();
     if let Some(id) = unrecorded {
         let revert = request.clone();
@@ -136,6 +145,7 @@ async fn dry_run(
             .read_values(move |gate| reverted::leftovers(gate, &revert, &id, &|_| true, &ById))
             .await?;
     }
+
     let mut view = view_with_review(app, *request, Some(ctx.authenticated()?)).await?;
     reverted::add_warnings(&mut view.warnings, leftovers);
     reply::json(&view)

@@ -62,6 +62,7 @@ fn compute_restore_plan(
         limit: 1,
         walk: limits::RESTORE_EVENTS_SCANNED.value,
     };
+
     // The oldest event of each key is visited last, and records the version that it replaced.
     let mut earlier = BTreeMap::new();
     let scan = view.audit_in_subtree(namespace, range, |event: &AuditEvent| {
@@ -86,6 +87,7 @@ fn compute_restore_plan(
     if scan.next.is_some() {
         return Ok(None);
     }
+
     let mut changes = Vec::new();
     let mut history = History::new(view);
     for (key, (number, audited_digest)) in earlier {
@@ -95,6 +97,7 @@ fn compute_restore_plan(
             target.digest = audited_digest;
             target.is_lost = false;
         }
+
         let top = history.top(namespace, &key)?;
         let is_changed = permanent_layer(view, namespace, &key)?.digest != target.digest;
         let is_covered_since = top.original > number && top.digest != target.digest;
@@ -108,6 +111,7 @@ fn compute_restore_plan(
             changes.push(KeyChange::for_restore(key, version, live));
         }
     }
+
     let is_supported = view
         .cluster()?
         .is_some_and(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);

@@ -206,6 +206,7 @@ pub(super) fn plan_revert(
         }
         return plan_exact_inverse(view, request);
     }
+
     let mut planner = Planner {
         gate,
         history: History::new(view),
@@ -213,6 +214,7 @@ pub(super) fn plan_revert(
         request,
         namespace,
     };
+
     let (mut changes, mut conflicts, mut overwritten) = (resolved.to_vec(), Vec::new(), Vec::new());
     for change in changes_of(&mut planner.history, request)? {
         if resolved.iter().any(|given| given.key == *change.key) {
@@ -231,6 +233,7 @@ pub(super) fn plan_revert(
             }
         }
     }
+
     if !conflicts.is_empty() {
         Ok(Err(Refusal::Conflicts(conflicts)))
     } else if !changes.is_empty() {
@@ -342,17 +345,20 @@ impl Planner<'_, '_, '_> {
         if self.namespace != source && (change.is_masked() || self.gate.is_secret_key(source, key)) {
             return Ok(Reverted::NothingLeft);
         }
+
         if let Some(beneath) = self.beneath_same_value(layer, change)? {
             return Ok(Reverted::To(Target::Earlier(beneath)));
         }
         if Some(layer.index) < self.request.published_index() || change.value.is_none() {
             return Ok(Reverted::NothingLeft);
         }
+
         let current = self.gate.view.version(self.namespace, key, layer.number)?;
         let replaced = replaced_version(self.gate.view, &mut self.history, self.request, change)?;
         if change.is_masked() || self.gate.has_secrets(current.iter().chain(&replaced)) {
             return Ok(Reverted::Unmergeable);
         }
+
         let before = replaced.and_then(|version| version.value);
         let Some((current, after)) = current.and_then(|version| version.value).zip(change.value) else {
             return Ok(Reverted::NothingLeft);
@@ -363,6 +369,7 @@ impl Planner<'_, '_, '_> {
         if self.namespace != source && fate != Fate::Kept {
             return Ok(Reverted::NothingLeft);
         }
+
         if fate != Fate::Dropped
             && let Some(before) = &before
             && let Some(merged) = ValueEdit::new(key, before, after).take_out_of(&current)
@@ -370,6 +377,8 @@ impl Planner<'_, '_, '_> {
         {
             return Ok(Reverted::To(Target::Merged(merged)));
         }
+
+        // The edits cannot be taken out automatically.
         let file = self.edited_file(key, before, after, current, fate)?;
         Ok(match fate {
             Fate::Kept => file.map_or(Reverted::Unmergeable, Reverted::Conflict),
@@ -458,6 +467,7 @@ impl Planner<'_, '_, '_> {
                     continue;
                 }
             }
+
             let value = match &target {
                 Target::Earlier(layer) if layer.original < failure.version => continue,
                 Target::Earlier(layer) if layer.original == failure.version => {
@@ -467,6 +477,7 @@ impl Planner<'_, '_, '_> {
                 Target::Earlier(layer) => self.plain_value(namespace, key, layer.number)?,
                 Target::Merged(value) => Some(value.clone()),
             };
+
             if let Some(value) = value
                 && self.history.repeats_failure(namespace, key, failure, Some(&value))?
                 && let Some(before) = self.plain_value(namespace, key, failure.base)?
@@ -476,6 +487,7 @@ impl Planner<'_, '_, '_> {
                 target = Target::Merged(merged);
             }
         }
+
         // A version can have failed although a later one has delivered its edits.
         if let Target::Earlier(layer) = &mut target
             && let Some(failure) = self.history.failure_in(namespace, key, layer)?

@@ -90,16 +90,19 @@ pub(super) fn leftovers(
     else {
         return Ok(Vec::new());
     };
+
     let name = names.name(id);
     let is_own = request.namespace == *namespace;
     let proposed: BTreeMap<_, _> = revert.changes().map(|change| (change.key, change)).collect();
     let mut history = History::new(view);
     let mut warnings = Vec::new();
+
     for change in changes_of(&mut history, &request)? {
         let (key, given) = (change.key, proposed.get(change.key));
         let replaced = replaced_version(view, &mut history, &request, &change)?;
         let last = view.entry(namespace, key)?.map_or(0, |entry| entry.last_version);
         let current = view.version(namespace, key, history.last_good_at(namespace, key, last)?.number)?;
+
         let is_secret = change.is_masked()
             || matches!(given, Some(given) if given.is_masked())
             || gate.is_secret_key(&request.namespace, key)
@@ -111,12 +114,14 @@ pub(super) fn leftovers(
             }
             continue;
         }
+
         let [before, current] = [&replaced, &current].map(|version| version.as_ref()?.value.as_ref());
         let result = given.map_or(current, |given| given.value);
         let was_inherited = !is_own || replaced.as_ref().is_some_and(|version| version.namespace != *namespace);
         if result == before || (result.is_none() && was_inherited) {
             continue;
         }
+
         let mut fates = Edits::between(key, before, change.value).fates_in(result);
         // A descendant's other value is its own, and no edit of the request's.
         fates.retain(|(_, fate)| is_own || *fate == Fate::Kept);

@@ -45,6 +45,7 @@ pub(super) fn review_view(
     let cluster = view.cluster()?;
     let default_identity = Identity::default();
     let identity = cluster.as_ref().map_or(&default_identity, |cluster| &cluster.identity);
+
     let counted = count_approvals(request, &lineage, identity);
     let (eligible_approvers, reviewed_authors) = if request.state.is_final() {
         (BTreeSet::new(), BTreeSet::new())
@@ -54,11 +55,13 @@ pub(super) fn review_view(
             authors_needing_review(request, &lineage, identity),
         )
     };
+
     let (mut last_version, mut outdated_keys) = (None, Vec::new());
     let mut outdated = outdated_reason(view, request, effect)?;
     if let Some(reason) = &mut outdated {
         names.add_to(reason);
     }
+
     if outdated.is_none() && !request.state.is_final() {
         // Clients take a `lastVersion` other than `baseVersion` for a conflict. This request is not outdated, so report
         // its base even if the key has later versions.
@@ -79,6 +82,7 @@ pub(super) fn review_view(
             }
         }
     }
+
     let outdated_deletions = effect
         .into_iter()
         .flat_map(|effect| request.keys_with_outdated_inheritance(effect));
@@ -90,6 +94,7 @@ pub(super) fn review_view(
             outdated_keys.push(key);
         }
     }
+
     let mut baseline = Baseline::new(gate, &request.namespace)?.with_names(names);
     let key_diffs = request
         .effective_changes()
@@ -102,11 +107,13 @@ pub(super) fn review_view(
         Subject::Key(_) => changes::diff_keys(request, &key_diffs),
         Subject::Governance(change) => diff_governance(view, request, change, cluster.as_deref())?,
     };
+
     let is_open = !request.state.is_final();
     let may_name = |path: &NamespacePath| !path.is_below(&request.namespace) || may_read(path);
     let approvals_missing = is_open.then(|| counted.missing());
     let unmet_rules = counted.unmet_rules.into_iter().filter(|_| is_open);
     let to_view = |unmet| unmet_rule_view(view, request, identity, unmet, may_name);
+
     Ok(ReviewView {
         reverts: super::reverted::target_of(gate.view, request)?,
         approvals_missing,
@@ -257,6 +264,7 @@ fn diff_governance(
     if request.state.is_final() {
         return Ok(None);
     }
+
     let (before, after) = match change {
         GovernanceChange::Settings(change) => {
             let Some(namespace) = view.namespace(&request.namespace)? else {
@@ -291,6 +299,7 @@ fn diff_governance(
             )
         }
     };
+
     let diff_to = |after: ConfigValue| DiffView::from_diff(diff(before.as_ref(), Some(&after), false), false);
     Ok(after.map(diff_to))
 }

@@ -26,6 +26,7 @@ pub(super) fn find(
     if request.terms.standby.is_none() || (request.state.is_final() && !request.awaits_expiry()) {
         return Ok(found);
     }
+
     let view = gate.view;
     let switch = Switch::load(gate, request)?;
     let mut respelled = BTreeMap::new();
@@ -36,6 +37,7 @@ pub(super) fn find(
         if !is_allowed(view.namespaces(), caller, Action::ReadPublished, &descendant.path) {
             continue;
         }
+
         let layers = inheritance_layers(view.namespaces(), &descendant.path);
         let source = layers.iter().position(|layer| *layer == request.namespace);
         let mut keys = Vec::new();
@@ -47,6 +49,7 @@ pub(super) fn find(
                 keys.push(key.clone());
             }
         }
+
         if !keys.is_empty() {
             let namespace = descendant.path.clone();
             found.push(UnreachedView { namespace, keys });

@@ -29,6 +29,7 @@ pub(super) fn explain(
     else {
         return Ok(());
     };
+
     let overrides = find(state, &view.namespace)?;
     let mut messages = BTreeMap::new();
     for change in rollout.changes.iter().filter(|change| change.is_running()) {
@@ -43,6 +44,7 @@ pub(super) fn explain(
                 });
             }
         }
+
         if !named.is_empty() {
             let more = if named.len() > MAX_NAMED { ", and more" } else { "" };
             named.truncate(MAX_NAMED);
@@ -53,6 +55,7 @@ pub(super) fn explain(
             messages.insert(change.index, message);
         }
     }
+
     for change in view.changes.iter_mut().filter(|change| change.message.is_none()) {
         change.message = messages.remove(&change.index);
     }

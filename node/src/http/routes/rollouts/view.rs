@@ -55,9 +55,11 @@ pub(super) fn load(
     let Some((owner, rollout)) = owner.zip(stored.as_deref()) else {
         return Ok(None);
     };
+
     let plan = owner.settings.safeguards().into_plan(rollout.scope);
     let is_watch = rollout.scope == RolloutScope::Watch;
     records.retain(|record| belongs_to(state.namespaces(), record, path));
+
     let (mut changes, mut undos, mut content_revision) = (Vec::new(), Vec::new(), 0);
     let queued = rollout
         .changes
@@ -65,6 +67,7 @@ pub(super) fn load(
         .filter(|other| other.state == HeldState::Queued && other.hidden_by.is_empty());
     let startable: BTreeSet<_> = queued.map(|other| other.index).collect();
     let unmet_needs = rollout.unmet_needs(&startable);
+
     for change in &rollout.changes {
         let mut view = change_view(
             state,
@@ -80,12 +83,14 @@ pub(super) fn load(
         }
         changes.push(view);
     }
+
     for change in rollout.changes.iter().rev().filter(|it| it.namespace == *path) {
         undos.extend(automatic_undo(state, &lineage, change)?);
     }
     for layer in inheritance_chain(iter_lineage(&lineage)) {
         content_revision = content_revision.max(state.content_revision(&layer.path)?);
     }
+
     let attempt = rollout.attempt.as_ref().map(|attempt| {
         let timed_end = attempt.planned_end(&plan).filter(|_| audience == Audience::Public);
         attempt_view(attempt, timed_end, &records)
@@ -93,6 +98,7 @@ pub(super) fn load(
     let batches = rollout.batches(iter_lineage(&lineage), false);
     let next = batches.first().filter(|batch| rollout.can_start(batch));
     let is_next = |change: &HeldChange| next.is_some_and(|batch| batch.contains(&change.index));
+
     Ok(Some(RolloutState {
         enabled_at: rollout.enabled_at.unwrap_or(0),
         // The rows may be newer than `lineage`, and a change that its ledgers lack would count as delivered.
@@ -213,9 +219,11 @@ fn explain_wait(
         };
         return Some(format!("it {verb} the rollout of {path}"));
     }
+
     if change.keys().next().is_none() {
         return Some("temporary values hide all of its keys; it gets its turn when they end".to_owned());
     }
+
     if let Some(needed) = unmet_need {
         if needed.has_failed() && change.corrects.contains(&needed.index) {
             return Some(format!(
@@ -225,6 +233,7 @@ fn explain_wait(
                 change.id_in(names)
             ));
         }
+
         let revertible = needed.request_id.as_ref().filter(|_| needed.has_failed());
         let revert = revertible
             .map(|id| format!(", which `kubectl confman revert {}` takes out", names.arguments(id)))
@@ -234,6 +243,7 @@ fn explain_wait(
             Unsettled::in_rollout(own, needed).describe(names)
         ));
     }
+
     if !change.hidden_by.is_empty() && !change.is_urgent {
         return Some(format!(
             "a temporary value hides one of its keys, so no stage would test it; wait for that to end, or run \
@@ -241,6 +251,7 @@ fn explain_wait(
             change.id_in(names)
         ));
     }
+
     change.kept_by.as_ref().map(|_| format!("it {KEPT}"))
 }
 
@@ -257,6 +268,7 @@ fn change_view(
         .map(|id| state.request(id))
         .transpose()?
         .flatten();
+
     let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.stage.is_none());
     let (change_state, message) = match &change.state {
         HeldState::Running if is_baking => (RolloutChangeState::Baking, None),
@@ -275,6 +287,7 @@ fn change_view(
             explain_wait(lineage, change, unmet_need, &ReadableNames::new(state, None)),
         ),
     };
+
     Ok(RolloutChangeView {
         index: change.index,
         first_index: Some(change.first_index).filter(|first| *first < change.index),

@@ -33,6 +33,7 @@ pub(super) fn list(
         let Some(rollout) = owner.active_rollout().filter(|rollout| !rollout.changes.is_empty()) else {
             continue;
         };
+
         let is_searched = scan.subtree.paths.contains(&owner.path);
         let mut readers = Vec::new();
         if inheritors.is_empty() && (is_searched || namespace.is_below(&owner.path)) {
@@ -45,12 +46,15 @@ pub(super) fn list(
                 readers.push(Some(root));
             }
         }
+
         let is_for_everyone = rollout.attempt.as_ref().is_some_and(|attempt| attempt.is_for_everyone);
         for reader in readers {
             let mut nearer = reader
                 .map(|path| inheritance_layers(namespaces, path))
                 .unwrap_or_default();
             nearer.retain(|layer| layer.is_below(namespace));
+
+            // The running changes reach some applications first, so until they reach all, both views are served.
             for has_running in BTreeSet::from([is_for_everyone, true]) {
                 let held = rollout.held_values(|change| has_running && change.is_running());
                 for key in held.keys(namespace) {

@@ -154,6 +154,7 @@ impl Repository<'_> {
                 trace.carried.push(ends);
                 continue;
             }
+
             if let Some(push) = step.push {
                 let pushed = Subject {
                     parts: &changed,
@@ -171,6 +172,7 @@ impl Repository<'_> {
             } else {
                 is_known = false;
             }
+
             // An overruled push does not show that its writer still wants the change.
             let overruled = subject.overruled_parts(&changed, step.push);
             is_known &= overruled.is_empty();
@@ -179,6 +181,7 @@ impl Repository<'_> {
                 open.remove(&part);
                 trace.origins.push((part, from.clone()));
             }
+
             // Without a base commit, stop once every key is traced. Earlier changes of the publishing options do not
             // count.
             if open.iter().all(|part| part.is_none() && subject.base.is_none()) {

@@ -139,6 +139,7 @@ impl Client {
         if let Some((_, error)) = self.pause.lock().as_ref().filter(|(until, _)| *until > Instant::now()) {
             return Err(error.clone());
         }
+
         for (name, value) in self.conventions.headers {
             request = request.header(*name, *value);
         }
@@ -149,6 +150,7 @@ impl Client {
             self.metrics.record_forge_request("too-large");
             return Err(CheckError::TooLarge);
         };
+
         let pause = requested_pause(status, &headers, &body, now());
         let is_limited = pause.is_some() && matches!(status.as_u16(), 403 | 429);
         self.metrics.record_forge_request(match status.as_u16() {
@@ -159,6 +161,8 @@ impl Client {
             404 => "not-found",
             _ => "error",
         });
+
+        // A pause that the forge asks for can extend the current one, but never shortens it.
         let limited = || CheckError::unavailable(RATE_LIMITED);
         if let Some(pause) = pause {
             let error = if status.is_server_error() {
@@ -171,6 +175,7 @@ impl Client {
                 *current = Some((until, error));
             }
         }
+
         if is_limited {
             Err(limited())
         } else {

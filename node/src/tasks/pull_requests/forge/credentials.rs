@@ -30,6 +30,7 @@ pub(super) struct App {
 pub(super) async fn read(secrets_dir: Option<&Path>, forge: &Forge, has_apps: bool) -> Result<Credentials> {
     let dir = secrets_dir.map(|dir| dir.join(&forge.name));
     let read = |key: &'static str| read_file(dir.as_deref(), key);
+
     // Files change at once, while a new URL waits for a second root admin.
     let url = read("url").await?;
     if url.is_some_and(|url| url.trim_end_matches('/') != forge.url) {
@@ -39,11 +40,13 @@ pub(super) async fn read(secrets_dir: Option<&Path>, forge: &Forge, has_apps: bo
             forge.url, forge.name
         )));
     }
+
     if let Some(token) = read("token").await? {
         let is_valid = token.bytes().all(|byte| byte.is_ascii_graphic());
         let credentials = is_valid.then_some(Credentials::Token(token));
         return credentials.ok_or_else(|| invalid("token", "one line without spaces"));
     }
+
     let app = (
         read("appId").await?,
         read("installationId").await?,
@@ -61,6 +64,7 @@ pub(super) async fn read(secrets_dir: Option<&Path>, forge: &Forge, has_apps: bo
         (true, _) => "token, or appId, installationId and privateKey",
         (false, _) => "token",
     };
+
     Err(CheckError::unavailable(format!(
         "has no credentials; provide {keys} in the Secret that its secretRef names, or as files in {}/ below \
          --forge-secrets-dir",

@@ -55,11 +55,13 @@ pub(super) async fn read_manifest(
             (entry, _) => entry,
         });
     }
+
     let sizes = entries.iter().flatten().map(|entry| entry.size);
     if sizes.fold(0, u64::saturating_add) > MAX_MIB << 20 {
         let reason = format!("the files of workflow.pullRequests are larger than {MAX_MIB} MiB");
         return Err(CheckError::NotCovered(reason));
     }
+
     let rendering = async {
         let mut contents = Vec::new();
         for entry in &entries {
@@ -68,6 +70,7 @@ pub(super) async fn read_manifest(
                 None => None,
             });
         }
+
         let source = source.clone();
         let task = tokio::task::spawn_blocking(move || {
             let files = source.files.iter().zip(contents.iter().map(Option::as_deref));
@@ -82,6 +85,7 @@ pub(super) async fn read_manifest(
             .await
             .unwrap_or_else(|_| Err("the files cannot be read".to_owned())))
     };
+
     let blobs: Vec<_> = entries.iter().map(|it| it.as_ref().map(|entry| &entry.sha)).collect();
     let key = format!(
         "manifest {:?}",

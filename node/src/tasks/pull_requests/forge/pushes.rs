@@ -125,6 +125,7 @@ impl Pushes {
         let end = end.or_else(|| self.head.iter().position(|push| is_last(push, self.with_lag(ended_at))));
         let end = end.or_else(|| self.head.iter().rposition(|push| push.at <= ended_at));
         let (earlier, later) = self.head.split_at(end.map_or(0, |end| end + 1));
+
         let is_start = |push: &Push| push.kind == PushKind::Creation && push.at <= self.with_lag(opened_at);
         let start = earlier.iter().rposition(is_start).unwrap_or(0);
         // Deleting and restoring a branch moves nothing.
@@ -134,6 +135,7 @@ impl Pushes {
             .iter()
             .filter(|it| it.kind == PushKind::Update && it.at <= ended_at)
             .collect();
+
         let (mut moves, mut current) = (Vec::new(), last);
         while let Some(&newest) = remaining.last() {
             // Pushes that are close in time can be recorded out of order.
@@ -143,10 +145,13 @@ impl Pushes {
                 (_, Some(index)) => late.remove(index),
                 _ => remaining.remove(remaining.len() - 1),
             };
+
             let from = push.before.as_ref().filter(|_| push.kind == PushKind::Update);
             let Some(to) = push.after.as_ref().filter(|_| from.is_some() || is_start(push)) else {
                 break;
             };
+
+            // If the push does not end at `current`, the branch has also moved without a recorded push.
             if to != current {
                 moves.push(Move {
                     from: Some(to),
@@ -159,6 +164,7 @@ impl Pushes {
                 to,
                 push: Some(push),
             });
+
             let Some(from) = from else { break };
             current = from;
         }

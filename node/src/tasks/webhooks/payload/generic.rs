@@ -24,6 +24,7 @@ pub(super) fn render_body(details: &EventDetails, ending: Option<RolloutEnd>) ->
         changes,
         pull_requests,
     } = details;
+
     let pulls = pull_requests.iter().map(|pull| {
         json!({
             "url": pull.url,
@@ -33,6 +34,7 @@ pub(super) fn render_body(details: &EventDetails, ending: Option<RolloutEnd>) ->
             "approvers": approvers(pull),
         })
     });
+
     let data = [
         ("eventId", Some(json!(event_id))),
         ("clusterId", Some(json!(cluster_id))),
@@ -53,6 +55,7 @@ pub(super) fn render_body(details: &EventDetails, ending: Option<RolloutEnd>) ->
     let data = data
         .into_iter()
         .filter_map(|(name, value)| Some((name.to_owned(), value?)));
+
     let payload_type = match ending {
         Some(ending) => format!("confman.{}", ending.kind),
         None => event.payload_type().to_owned(),

@@ -10,6 +10,7 @@ use super::{CHANGE_LABEL, EventDetails, Link, PULL_REQUEST_LABEL, REASON_LABEL};
 pub(super) fn render_body(details: &EventDetails, title: &str, links: &[Link]) -> Value {
     let labelled = details.labelled_fields();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
+
     let mut fields = Vec::new();
     // A section holds at most ten fields, so these get sections of their own.
     let mut reason = String::new();
@@ -24,10 +25,12 @@ pub(super) fn render_body(details: &EventDetails, title: &str, links: &[Link]) -
             _ => fields.push(plain(line)),
         }
     }
+
     let summary = labelled
         .iter()
         .filter(|(name, _)| matches!(*name, "Namespace" | "Key" | "By"));
     let summary: Vec<_> = summary.map(|(_, text)| escape(text)).collect();
+
     let mut blocks = vec![
         json!({"type": "header", "text": plain(title.to_owned())}),
         json!({"type": "section", "fields": fields}),
@@ -41,6 +44,7 @@ pub(super) fn render_body(details: &EventDetails, title: &str, links: &[Link]) -
     for Link { text, url } in links {
         blocks.push(json!({"type": "section", "text": {"type": "mrkdwn", "text": format!("<{url}|{text}>")}}));
     }
+
     json!({
         "text": format!("{title}: {}", summary.join(" ")),
         "mrkdwn": false,
