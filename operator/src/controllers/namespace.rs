@@ -202,12 +202,14 @@ async fn reconcile_namespace(
         }
         result => (result?, None),
     };
+
     // Defer a sync error, so that the result of the declaration still reaches the status.
     let sync_result = sync::sync_namespace(&observed, &result, client.as_ref(), context).await;
     let (mut synced, mut deferred_error) = match sync_result {
         Ok(synced) => (synced, signing_error),
         Err(error) => (SyncResult::default(), Some(error)),
     };
+
     let store = synced.live.as_ref().and_then(|live| live.store.as_ref());
     match Box::pin(inventory::observe(&observed, store, client.as_ref(), context)).await {
         Ok(Some(inventory)) => synced.record_inventory(object, inventory),
@@ -217,8 +219,10 @@ async fn reconcile_namespace(
             deferred_error.get_or_insert(error);
         }
     }
+
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
     let next_freeze_change = live.and_then(|live| freeze::next_transition_delay(live, jiff::Timestamp::now()));
+
     let mut resync_delay = resync_interval(object, context);
     if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &conditions::now()) {
         if status::differs_in_counts_only(&observed, &status)
@@ -233,6 +237,7 @@ async fn reconcile_namespace(
             }
         }
     }
+
     if let Some(event) = declaration_event(&plan, &result, &observed.view) {
         // Many new objects must neither lose their Events nor use up the rate limit for the Events of others.
         if matches!(result, DeclareResult::Declared(_)) && !is_declared(object) {
@@ -241,9 +246,11 @@ async fn reconcile_namespace(
             context.publish_event(object, event).await;
         }
     }
+
     if let Some(error) = deferred_error {
         return Err(error);
     }
+
     let is_waiting = matches!(
         (&plan, &result),
         (Plan::Wait(..) | Plan::Stall(..), _) | (_, DeclareResult::Rejected(..) | DeclareResult::Pending(_))

@@ -61,6 +61,7 @@ pub async fn run(
 ) {
     let store = controller.store();
     let (revisions, synced_requests) = (context.declaration_cache().clone(), context.synced_requests().clone());
+
     // When a `ConfigNamespace` is declared again, reconcile its open requests. On any change to it, reconcile its
     // requests that are being rolled out.
     let caches = context.stores().clone();
@@ -70,6 +71,7 @@ pub async fn run(
         let crash_looping = delivery::crash_looping_revisions(config_namespace).unwrap_or_default();
         let status = config_namespace.status.as_ref().filter(|it| has_rollouts(it));
         let unfinished = status.map(delivery::unfinished_revisions);
+
         // A request also reports the rollouts of the descendants that inherit its change.
         let is_inherited = |summary: &RequestSummary| {
             let Some(unfinished) = &unfinished else { return false };
@@ -78,16 +80,19 @@ pub async fn run(
                     .namespace_of(summary)
                     .is_some_and(|own| delivery::is_below(config_namespace, &own))
         };
+
         let needs_reconcile = |summary: &RequestSummary| {
             if is_inherited(summary) {
                 synced_requests.by_uid.forget(&summary.uid().unwrap_or_default());
                 return true;
             }
+
             let mut steps = summary.status.recorded.iter();
             let is_crash_looping = steps.any(|step| crash_looping.contains(&step.index));
             if is_crash_looping {
                 synced_requests.by_uid.forget(&summary.uid().unwrap_or_default());
             }
+
             let is_affected = match change {
                 DeclarationChange::None => false,
                 DeclarationChange::Declaration => !summary.is_final(),
@@ -100,6 +105,7 @@ pub async fn run(
         };
         watches::object_refs(&store.state_filter(needs_reconcile))
     };
+
     // When a cluster is available, reconcile its requests that are in backoff, including those in other Kubernetes
     // namespaces.
     let (requests, stores, backoffs) = (controller.store(), context.stores().clone(), context.backoffs.clone());
@@ -112,6 +118,7 @@ pub async fn run(
         };
         watches::object_refs(&requests.state_filter(needs_reconcile))
     };
+
     controller
         .watches(context.watched_api(client), watches::config(), cluster_dependents)
         .reconcile_on(context.namespace_changes.triggers(namespace_dependents))

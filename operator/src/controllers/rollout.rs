@@ -173,6 +173,7 @@ async fn advance_all(
 ) -> Result<Duration, Error> {
     let before = progress.clone();
     progress.prune(owner).await?;
+
     let cluster_id = owner.cluster_id;
     let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
     let state = match owner.node_client.get_rollout(&owner.path).await {
@@ -180,6 +181,7 @@ async fn advance_all(
         state => state.map_err(Error::node("read a rollout"))?,
     };
     let scope = state.as_ref().map(|state| state.scope);
+
     let mut results = Vec::new();
     if let Some(state) = state {
         results.push(
@@ -189,11 +191,13 @@ async fn advance_all(
             },
         );
     }
+
     // The oldest nodes do not even store the settings.
     if declared.settings.safeguards().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
         let declared_at = saturating_i64(declared.revision);
         results.extend(Box::pin(legacy::advance(owner, cluster_id, declared_at, &mut progress)).await);
     }
+
     execute::delete_unused(
         owner,
         &before.rollouts,
@@ -201,6 +205,8 @@ async fn advance_all(
         used_config_maps(&progress),
     )
     .await?;
+
+    // A rollout's error is returned only now, so that it holds up neither the others nor the cleanup.
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
     let uid = owner.object.uid().unwrap_or_default();
     let longest = resting
@@ -238,9 +244,12 @@ async fn advance(
     let safeguards = declared.settings.safeguards();
     let covers_all = !safeguards.awaits_handover(Some(state.scope));
     let plan = safeguards.into_plan(state.scope);
+
+    // The settings and the ledger were read separately, and may have different stages.
     if !state.view.stages.iter().eq(plan.stages.iter().map(|stage| &stage.name)) {
         return Err(Error::RolloutMoved);
     }
+
     let mut stored = status::in_cluster(
         progress.watch_progress.clone().unwrap_or_default(),
         owner.object,
@@ -251,6 +260,7 @@ async fn advance(
     let Some(observed) = owner.observe_ledger(plan, state, stored, &progress.rollouts).await? else {
         return Ok(Some(RETRY_DELAY));
     };
+
     let (planned, mut actions) = owner
         .plan_with_facts(&observed.workloads(), |facts| plan::plan(&observed, facts))
         .await?;
@@ -258,14 +268,17 @@ async fn advance(
     if has_older_nodes {
         legacy::downgrade(&observed, &mut actions.steps);
     }
+
     let is_settled = covers_all && !has_older_nodes && actions.requeue.is_none() && actions.steps.is_empty();
     let statuses = (planned.progress, planned.mirrors);
     let has_moved = execute::execute(owner, &observed.stored_progress, statuses, actions.steps, progress).await?;
+
     if let Some(observation) = planned.observation.as_ref().filter(|_| !has_older_nodes)
         && let Err(error) = owner.node_client.report_observation(&owner.path, observation).await
     {
         tracing::debug!(%error, "cannot report the pods of a rollout");
     }
+
     if is_settled
         && let Some(observation) = planned.observation
         && progress
@@ -276,6 +289,7 @@ async fn advance(
         let rest = Rest::new(&owner.path, &owner.versions, &observed.state, observation);
         resting.set(&owner.object.uid().unwrap_or_default(), Arc::new(rest));
     }
+
     Ok(if has_moved {
         Some(Duration::ZERO)
     } else {

@@ -130,6 +130,7 @@ impl Context {
             controller: FIELD_MANAGER.to_owned(),
             instance: Some(args.identity.clone()),
         };
+
         Ok(Self {
             recorder: Recorder::new(client.clone(), reporter),
             event_limiter: RateLimiter::default(),

@@ -152,6 +152,7 @@ impl Client {
     fn new(url: &str, tenant: Option<&str>, token: Option<&str>, ca_pem: Option<&str>) -> anyhow::Result<Self> {
         let endpoint = |name: &str| Url::parse(&format!("{}/api/v1/{name}", url.trim_end_matches('/'))).context("url");
         let (instant_url, range_url) = (endpoint("query")?, endpoint("query_range")?);
+
         let mut roots = RootCertStore::empty();
         if let Some(pem) = ca_pem {
             for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
@@ -161,6 +162,7 @@ impl Client {
         } else if instant_url.scheme() == "https" {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
+
         let mut headers = HeaderMap::new();
         if let Some(token) = token {
             let mut value = HeaderValue::try_from(format!("Bearer {}", token.trim())).context("token")?;
@@ -170,6 +172,7 @@ impl Client {
         if let Some(tenant) = tenant {
             headers.insert(TENANT_HEADER, HeaderValue::from_str(tenant).context("tenant")?);
         }
+
         let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)
@@ -181,6 +184,7 @@ impl Client {
             .default_headers(headers)
             .timeout(QUERY_TIMEOUT)
             .build()?;
+
         let permits = Arc::new(Semaphore::new(MAX_CONCURRENT_QUERIES));
         Ok(Self {
             http,

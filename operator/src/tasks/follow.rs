@@ -41,7 +41,9 @@ pub async fn run(client: Client, triggers: Triggers, context: SharedContext, sto
     let schema_names = Arc::new(Mutex::new(BTreeSet::new()));
     let mut ticker = tokio::time::interval(SYNC_INTERVAL);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
     while stop.run_until_cancelled(ticker.tick()).await.is_some() {
+        // Dropping a source's guard cancels its task.
         let desired = desired_sources(context.stores());
         running.retain(|source, _| desired.contains(source));
         let is_watched = |namespace: &String| desired.contains(&WatchSource::ConfigMaps(namespace.clone()));
@@ -50,11 +52,13 @@ pub async fn run(client: Client, triggers: Triggers, context: SharedContext, sto
             .owners
             .lock()
             .retain(|namespace, _| is_watched(namespace));
+
         let objects = context.stores().namespaces.state();
         *schema_names.lock() = objects
             .iter()
             .filter_map(|it| schema_name(it).map(str::to_owned))
             .collect();
+
         for source in desired {
             running.entry(source.clone()).or_insert_with(|| {
                 let cancel = stop.child_token();

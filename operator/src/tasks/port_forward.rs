@@ -38,6 +38,7 @@ pub(super) async fn grant_access(
 ) -> Result<(), Error> {
     let names = ClusterNames::for_cluster(cluster);
     let name = format!("confman:{}:port-forward", names.cluster);
+
     let replicas = usize::try_from(cluster.spec.replicas).unwrap_or_default();
     let pods: Vec<_> = (0..replicas).map(|ordinal| names.pod(ordinal)).collect();
     let role = json!({"kind": "Role", "rules": [
@@ -45,6 +46,7 @@ pub(super) async fn grant_access(
         {"apiGroups": [""], "resources": ["pods"], "resourceNames": pods, "verbs": ["get"]},
         {"apiGroups": [""], "resources": ["pods/portforward"], "resourceNames": pods, "verbs": ["get", "create"]},
     ]});
+
     let holders = namespaces
         .iter()
         .flat_map(|namespace| namespace.settings.governance.roles.values().flatten());
@@ -52,11 +54,13 @@ pub(super) async fn grant_access(
     let subjects = rbac_subjects(holders, aliases.unwrap_or(&BTreeMap::new()));
     let binding = json!({"kind": "RoleBinding", "roleRef": {"apiGroup": RBAC_GROUP, "kind": "Role", "name": name},
         "subjects": (!subjects.is_empty()).then_some(subjects)});
+
     let (uid, desired) = (cluster.uid().unwrap_or_default(), json!([role, binding]));
     grants.retain(|_, (_, at)| at.elapsed() < RECHECK_INTERVAL);
     if grants.get(&uid).is_some_and(|(granted, _)| *granted == desired) {
         return Ok(());
     }
+
     // A write that fails may still have been applied.
     grants.remove(&uid);
     let applied = async {

@@ -174,6 +174,7 @@ async fn withdraw_orphaned_requests(
         open.extend(listed.items);
         releases.extend(listed.releases);
     }
+
     for command in releases {
         // A new object for the same path replaces the request when it is reconciled.
         let has_path = |object: &ConfigNamespace| namespace_path(&object.spec).is_ok_and(|path| path == command.path);
@@ -182,6 +183,7 @@ async fn withdraw_orphaned_requests(
         })
         .await?;
     }
+
     for request in open {
         let uid = request.id.to_string();
         let object = ObjectRef::new(&request.name).within(&request.kubernetes_namespace);
@@ -190,6 +192,7 @@ async fn withdraw_orphaned_requests(
         if is_cached {
             continue;
         }
+
         // An object missing from the cache may just be new. It may also be archived, if the nodes have lost its outcome.
         if let Some(object) = find_request_object(context, &request, &uid).await? {
             if object.status.archived {
@@ -197,9 +200,11 @@ async fn withdraw_orphaned_requests(
             }
             continue;
         }
+
         if !is_deletion_guarded(context).await {
             continue;
         }
+
         let command = WithdrawRequest {
             request_id: request.id,
             cause: WithdrawCause::ObjectDeleted,
@@ -213,6 +218,7 @@ async fn withdraw_orphaned_requests(
             }
         }
     }
+
     Ok(())
 }
 

@@ -170,6 +170,7 @@ pub struct Metrics {
 impl Default for Metrics {
     fn default() -> Self {
         let mut registry = Registry::with_prefix("confman_operator");
+
         let reconciles = Family::default();
         registry.register("reconciles", "Reconciliations by kind and result", reconciles.clone());
         let histogram: fn() -> Histogram = || Histogram::new(DURATION_BUCKETS);
@@ -180,6 +181,7 @@ impl Default for Metrics {
             Unit::Seconds,
             durations.clone(),
         );
+
         let leader = Gauge::default();
         registry.register("leads", "1 while this process holds the Lease", leader.clone());
         let events_dropped = Counter::default();
@@ -188,6 +190,7 @@ impl Default for Metrics {
             "Kubernetes events dropped by rate limiting",
             events_dropped.clone(),
         );
+
         let (queued_requests, objects, admission_intact) = (Gauge::default(), Family::default(), Gauge::default());
         registry.register("requests_waiting", "Queued publish requests", queued_requests.clone());
         registry.register("objects", "Clusters and config namespaces", objects.clone());
@@ -196,6 +199,7 @@ impl Default for Metrics {
             "1 on the leader while admission policies, webhook and CRDs are intact",
             admission_intact.clone(),
         );
+
         let rollouts = Family::default();
         registry.register(
             "rollouts",
@@ -214,12 +218,14 @@ impl Default for Metrics {
             "Workloads that a rollout or watch lists, and that do not exist",
             missing_workloads.clone(),
         );
+
         let expiring_stamp_keys = Gauge::default();
         registry.register(
             "expiring_stamp_keys",
             "Clusters whose last stamp key has expired, or expires within 14 days",
             expiring_stamp_keys.clone(),
         );
+
         let held_config_maps = NamedSeries::register(
             &mut registry,
             "config_map_held",
@@ -230,6 +236,7 @@ impl Default for Metrics {
             "deploy_failed",
             "1 for each ConfigMap whose last deploy was ignored, undone or refused",
         );
+
         Self {
             held_config_maps,
             failed_deploys,

@@ -30,6 +30,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
         anonymous_reads,
         forges,
     } = given;
+
     let numbered = issuers.iter().enumerate();
     let issuers = numbered.map(|(index, given)| {
         let field = format!("{field}.issuers[{index}]");
@@ -39,6 +40,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
     });
     let forges = forges.iter().enumerate();
     let forges = forges.map(|(index, given)| convert_forge(&format!("{field}.forges[{index}]"), given));
+
     let mut identity = Identity {
         forges: forges.collect::<Result<_, _>>()?,
         issuers: issuers.collect::<Result<_, _>>()?,
@@ -49,6 +51,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
         aws_roles: aws_roles.clone(),
         ..Identity::default()
     };
+
     let Humans { include, exclude } = humans.clone().unwrap_or_default();
     if let Some(include) = include {
         identity.humans.include = include;
@@ -56,6 +59,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
     if let Some(exclude) = exclude {
         identity.humans.exclude = exclude;
     }
+
     identity
         .resolve_against(&Identity::default())
         .validate()
@@ -126,6 +130,7 @@ fn issuer_json(field: &str, given: &Issuer) -> Result<Value, FieldError> {
         require_email_verified,
         console,
     } = given;
+
     let keys = match (jwks_url, jwks) {
         (None, None) => None,
         (Some(url), None) => Some(json!({"url": url})),
@@ -135,6 +140,7 @@ fn issuer_json(field: &str, given: &Issuer) -> Result<Value, FieldError> {
             return Err(FieldError::new(&format!("{field}.jwks"), detail));
         }
     };
+
     let optional = [
         ("algorithms", Some(json!(algorithms)).filter(|_| !algorithms.is_empty())),
         ("usernameClaim", username_claim.as_ref().map(|claim| json!(claim))),
@@ -146,6 +152,7 @@ fn issuer_json(field: &str, given: &Issuer) -> Result<Value, FieldError> {
     let given = optional
         .into_iter()
         .filter_map(|(name, value)| Some((name.to_owned(), value?)));
+
     let fixed = [
         ("realm", json!(realm)),
         ("url", json!(url)),
@@ -154,6 +161,7 @@ fn issuer_json(field: &str, given: &Issuer) -> Result<Value, FieldError> {
         ("caPem", json!(ca_pem)),
     ];
     let fixed = fixed.into_iter().map(|(name, value)| (name.to_owned(), value));
+
     Ok(Value::Object(fixed.chain(given).collect()))
 }
 

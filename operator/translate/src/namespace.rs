@@ -147,6 +147,7 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
         omits_require_approval: _,
         omits_min_approvers: _,
     } = given;
+
     let default_field = format!("{field}.defaultUndoWindow");
     let default_undo_window = terms::parse_undo_window(&default_field, default_undo_window.as_deref())?;
     let max_undo_window = terms::parse_undo_window(&format!("{field}.maxUndoWindow"), max_undo_window.as_deref())?;
@@ -155,6 +156,7 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
         let detail = format!("{default} is longer than maxUndoWindow, {max}; shorten it, or raise the maximum");
         return Err(FieldError::new(&default_field, detail));
     }
+
     let in_range = |number: &u8| *number <= Workflow::MAX_APPROVERS;
     let approvers = u8::try_from(*min_approvers).ok().filter(in_range).ok_or_else(|| {
         let detail = format!("{min_approvers} given, it must be 0 to {}", Workflow::MAX_APPROVERS);
@@ -164,6 +166,7 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
         let detail = "0 publishes without review, so it needs requireApproval: false beside it";
         return Err(FieldError::new(&format!("{field}.minApprovers"), detail));
     }
+
     Ok(Workflow {
         require_approval: *require_approval,
         min_approvers: approvers,

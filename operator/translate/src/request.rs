@@ -25,6 +25,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
         to_version: spec.to_version,
         expected_version: spec.expected_version,
     };
+
     let changes = if spec.changes.is_empty() {
         vec![convert_key_change("spec", &single_change)?]
     } else if single_change == ChangeSpec::default() {
@@ -33,6 +34,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
         let detail = "give either key or changes";
         return Err(FieldError::new("spec.changes", detail));
     };
+
     let changes = RequestSpec::from_changes(spec.namespace_ref.name.clone(), changes);
     let changes = changes.ok_or_else(|| FieldError::new("spec.changes", "it is empty"))?;
     let duplicates: Vec<&str> = changes.duplicate_keys().into_iter().map(ConfigKey::as_str).collect();
@@ -40,6 +42,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
         let detail = format!("duplicate keys: {}", show_keys(duplicates.join(", ")));
         return Err(FieldError::new("spec.changes", detail));
     }
+
     Ok(RequestSpec {
         reason: spec.reason.clone(),
         on_behalf_of: spec.on_behalf_of.iter().cloned().collect(),
@@ -146,6 +149,7 @@ fn parse_value_or_draft(
     ];
     let given = given.into_iter().filter(|(_, is_given)| *is_given);
     let given: Vec<_> = given.map(|(field, _)| field).collect();
+
     match (operation, given.as_slice()) {
         (Operation::Put, []) => Err(FieldError::new(
             field_path,
@@ -165,6 +169,7 @@ fn parse_value_or_draft(
                 given[0]
             ),
         )),
+
         (Operation::Delete | Operation::Rollback | Operation::Govern | Operation::Unknown, []) => Ok((None, None)),
         (Operation::Delete | Operation::Rollback | Operation::Govern | Operation::Unknown, [first, ..]) => {
             let detail = format!("operation {operation:?} publishes no value of yours; leave it out");

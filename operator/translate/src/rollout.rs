@@ -118,11 +118,13 @@ pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> 
         checks,
         deadline,
     };
+
     let mut safeguards = Safeguards::default();
     for (index, projection) in projections.iter().enumerate() {
         let Some(rollout) = &projection.rollout else {
             continue;
         };
+
         let stages = resolve_stages(index, projection)?.into_iter().zip(&rollout.stages);
         let stages = stages.map(|(stage, given)| StageRules {
             name: stage.name,
@@ -134,12 +136,14 @@ pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> 
                 given.deadline.as_ref().and(Some(stage.deadline)),
             ),
         });
+
         let rules = RolloutRules {
             stages: stages.collect(),
             bake: rollout.bake.as_ref().and(Some(bake_time(index, projection)?)),
         };
         safeguards.rollouts.insert(projection.config_map_name.clone(), rules);
     }
+
     if let Some(given) = given {
         let watch = watch_settings(given)?;
         safeguards.watch = Some(WatchRules {
@@ -151,6 +155,7 @@ pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> 
             ),
         });
     }
+
     Ok(safeguards)
 }
 

@@ -205,10 +205,12 @@ pub(super) async fn record_first_content(
     else {
         return Ok(());
     };
+
     let published = source::fetch_files(owner.object, projection, nodes, owner.context).await?;
     if !published.is_ok_and(|files| has_no_keys(projection, &files)) {
         return Ok(());
     }
+
     let files = content::permanent_files(&content::to_projection(map)).into_iter();
     let first = Record {
         id: short_digest(&Digest::of_canonical(&(map.uid(), map.resource_version())).to_string()),
@@ -226,6 +228,7 @@ pub(super) async fn record_first_content(
             .collect(),
     };
     let request = first.into_request(owner.path.clone(), map.name_any());
+
     if let Some(Obstacle::Refusal(cause)) = publish(nodes, &request).await? {
         let note = format!(
             "the content of ConfigMap {} cannot be published: {cause}",

@@ -87,6 +87,7 @@ pub(super) async fn sync(
     let Some(offer) = offer else {
         return Ok((None, None));
     };
+
     let connection = |ca_config_map| {
         let (url, path) = (&offer.url, object.spec.path.trim_end_matches('/'));
         Some(Connection {
@@ -98,12 +99,14 @@ pub(super) async fn sync(
     let Some(digest) = &offer.ca_digest else {
         return Ok((connection(None), None));
     };
+
     let mut readers: BTreeSet<&str> = viewers
         .into_iter()
         .flatten()
         .filter_map(kubernetes_namespace_of)
         .collect();
     readers.remove(object.metadata.namespace.as_deref().unwrap_or_default());
+
     // Every publish causes a reconcile, so skip a copy that was checked a moment ago.
     let uid = object.uid().unwrap_or_default();
     let fingerprint = |name: &str| {
@@ -117,6 +120,7 @@ pub(super) async fn sync(
     if let Some(name) = in_use.filter(|name| !context.applied.is_due(&uid, &fingerprint(name))) {
         return Ok((connection(Some(name.to_owned())), None));
     }
+
     // An object that already uses the copy rarely writes it, and must not wait behind new ones.
     let mut turn = match in_use {
         Some(_) => None,
@@ -129,9 +133,11 @@ pub(super) async fn sync(
         context.applied.record(&uid, &fingerprint(&full.name));
         return Ok((connection(Some(full.name.clone())), None));
     }
+
     let Some(pem) = read_source(object, context).await? else {
         return Ok((connection(in_use.map(str::to_owned)), None));
     };
+
     let cause = match publish(object, in_use, &pem, context).await {
         Ok(Ok(name)) => {
             if let Some(full) = turn.as_deref_mut() {

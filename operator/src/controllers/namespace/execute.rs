@@ -108,6 +108,7 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
         schema: _,
         deletion_policy: _,
     } = spec;
+
     let unset = Workflow::default();
     let Workflow {
         min_approvers,
@@ -128,6 +129,7 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
         omits_require_approval: _,
         omits_min_approvers: _,
     } = workflow.as_ref().unwrap_or(&unset);
+
     let has_values = webhooks.iter().any(|webhook| webhook.values.is_some());
     let rollouts = projections.iter().flat_map(|projection| &projection.rollout);
     let mut stages = rollouts.flat_map(|rollout| &rollout.stages);
@@ -143,6 +145,7 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let accepts_deploys = projections
         .iter()
         .any(|projection| projection.accept_deploys == Some(true));
+
     let newest_first = [
         (7, "spec.workflow.minApprovers: 0", *min_approvers == 0),
         (7, "spec.projections[].acceptDeploys", accepts_deploys),
@@ -169,6 +172,7 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
         (2, "spec.workflow.maxKeysPerRequest", has_key_limit),
         (2, "spec.workflow.warnings", warnings.is_some()),
     ];
+
     let mut fields = newest_first.into_iter();
     fields.find_map(|(version, field, is_set)| is_set.then_some((version, field)))
 }

@@ -48,6 +48,7 @@ pub(super) async fn observe(
     let (ClusterView::Namespaces(_, cluster_id), Some(client), Ok(path)) = (&observed.view, client, path) else {
         return Ok(None);
     };
+
     let is_new_cluster = object
         .status
         .iter()
@@ -72,6 +73,7 @@ pub(super) async fn observe(
         }
         inventory.written.extend(is_written.then_some(name));
     }
+
     if !suspects.is_empty() {
         // A `ConfigMap` that was written since `earlier` only seems to be ahead of the store.
         let status = client.get_namespace_status(&path).await;
@@ -79,6 +81,7 @@ pub(super) async fn observe(
         let store = store.map_or_else(|| source::assume_history(object, context), Ok)?;
         suspects.retain(|map| hold::is_foreign(object, map, &store));
     }
+
     inventory.held.extend(suspects.iter().map(hold::to_status));
     Ok(Some(inventory))
 }

@@ -35,6 +35,7 @@ pub(super) async fn observe(
                 }
                 Err(_) => Ok(Vec::new()),
             };
+
             let view = match view {
                 Ok(namespaces) => match pending_ancestor_message(object, &namespaces, context) {
                     Some(message) => ClusterView::Unavailable(Reason::AncestorNotDeclared.with(message)),
@@ -48,6 +49,7 @@ pub(super) async fn observe(
             (view, Some(client), Some(connected.cluster))
         }
     };
+
     let schema = schema::read(object, context).await?;
     let observed = Observed {
         object: object.clone(),

@@ -105,6 +105,7 @@ async fn write_projections(
         let stages = resolve_stages(index, projection).map_err(|_| Error::Incomplete("valid rollout"))?;
         desired_names.extend(stages.iter().map(|stage| stage.config_map.clone()));
         desired_names.extend(stages.is_empty().then(|| name.clone()));
+
         let files = match source::fetch_files(object, projection, client, context).await? {
             Ok(files) => files,
             Err(cause) => {
@@ -113,6 +114,8 @@ async fn write_projections(
             }
         };
         secret_key_count = secret_key_count.max(files.withheld);
+
+        // The rollout controller writes staged `ConfigMap`s, so only its problem is reported here.
         let problem = if is_staged(object, projection) {
             let mut rollouts = object.status.iter().flat_map(|status| &status.rollouts);
             let rollout = rollouts.find(|rollout| rollout.config_map_name == *name);
@@ -130,9 +133,11 @@ async fn write_projections(
         };
         problems.extend(problem.or_else(|| omitted_keys_problem(name, &files.omitted)));
     }
+
     if projections.iter().any(|projection| is_staged(object, projection)) {
         problems.extend(restart_denial(object));
     }
+
     if !is_fully_projected(object) {
         let with_rollout = || projections.iter().filter(|projection| projection.rollout.is_some());
         let is_unused = |name: &str| {
@@ -148,6 +153,7 @@ async fn write_projections(
             synced.retain(|name, _| !is_unused(name));
         }
     }
+
     Ok(match starting_rollout.filter(|_| problems.is_empty()) {
         Some(name) => {
             let message = format!("the ConfigMaps of rollout {name} are being created");

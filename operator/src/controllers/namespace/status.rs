@@ -31,6 +31,7 @@ pub(super) fn compute_status(
 ) -> Option<ConfigNamespaceStatus> {
     let old = observed.object.status.clone().unwrap_or_default();
     let path = &observed.object.spec.path;
+
     // Argo CD and Flux must go on with a first install, so a missing workload stalls only once it blocks the rollout.
     let missing = describe_missing(&old)
         .map(|text| format!("; {text}"))
@@ -46,6 +47,7 @@ pub(super) fn compute_status(
             ))
             .ready()
     };
+
     let mut next = ConfigNamespaceStatus {
         observed_generation: observed.object.meta().generation,
         ..old.clone()
@@ -56,6 +58,7 @@ pub(super) fn compute_status(
         // reads it from the status.
         set_stamp_digests(active_stamp(observed, namespaces), &observed.object, &mut next);
     }
+
     apply_sync_result(synced, result, &observed.object, &mut next);
     if !matches!((plan, result), (Plan::UpToDate(_), _) | (_, DeclareResult::Declared(_))) {
         withhold_accept_deploys(&mut next.projections, &old.projections);
@@ -64,6 +67,7 @@ pub(super) fn compute_status(
         next.held_config_maps.clone_from(&inventory.held);
         next.written_config_maps.clone_from(&inventory.written);
     }
+
     let is_outage = |reason: &Reason| matches!(reason, Reason::ClusterUnavailable | Reason::AdmissionNotEnforced);
     let desired = match (plan, result) {
         (Plan::Deleting, _) | (Plan::Declare(..), DeclareResult::NotSent) => return None,
@@ -91,6 +95,7 @@ pub(super) fn compute_status(
             with_restamp_hint(&observed.object, cause.clone()).stalled()
         }
     };
+
     let merge = |desired: &[ConditionSpec]| conditions::merge(&old.conditions, desired, next.observed_generation, now);
     let mut sync_conditions = merge(&synced.conditions());
     let is_unevaluated = |old: &&Condition| unevaluated_conditions(synced, result).contains(&old.type_.as_str());
@@ -98,6 +103,8 @@ pub(super) fn compute_status(
     sync_conditions.extend(merge(
         inventory::held_condition(&observed.object, &next.held_config_maps).as_slice(),
     ));
+
+    // Even an object that is as declared is not `Ready` while a part of its sync is stalled.
     let mut own_conditions = merge(&desired);
     if let Some(stalling) = sync_conditions
         .iter()
@@ -106,6 +113,7 @@ pub(super) fn compute_status(
     {
         own_conditions = merge(&Cause::from_code(&stalling.reason, &stalling.message).stalled());
     }
+
     // The first values may be in a later sync wave, which waits for this object.
     if let Some(projecting) = synced.projected.as_ref().filter(|it| it.status == "Unknown")
         && projecting.reason != Reason::AwaitingValues
@@ -113,6 +121,7 @@ pub(super) fn compute_status(
     {
         own_conditions = merge(&Cause::from_code(&projecting.reason, &projecting.message).reconciling());
     }
+
     next.conditions = [own_conditions, sync_conditions].concat();
     next.summary = conditions::summarise(&next.conditions);
     Some(next)
@@ -198,6 +207,7 @@ fn pending_cause(
     let view = synced.request.as_ref();
     let review = view.and_then(|view| view.review.as_ref());
     let publish_hold = review.and_then(|review| review.waiting.as_ref());
+
     if view.is_some_and(|view| view.required_approvals == 0) {
         let message = format!("publish request {request} needs no approval");
         return match publish_hold {
@@ -215,6 +225,7 @@ fn pending_cause(
         );
         return Reason::Frozen.with(message);
     }
+
     let details = status.governance.as_ref().map(|pending| {
         let PendingGovernance { digest, loosens, .. } = pending;
         format!(": {loosens}, digest {digest}")
@@ -223,6 +234,7 @@ fn pending_cause(
     if let Some(message) = pending.and_then(|pending| describe_new_admins(object, pending)) {
         return Reason::WaitingForReviews.with(message);
     }
+
     let mut parts = vec![format!(
         "{} would be governed less strictly{}. Another admin of it and one of its parent must approve publish request \
          {request}: {}; until then only its tightenings apply",

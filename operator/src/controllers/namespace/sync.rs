@@ -93,6 +93,7 @@ pub(super) async fn sync_namespace(
     let ClusterView::Namespaces(namespaces, cluster_id) = &observed.view else {
         return Ok(SyncResult::default());
     };
+
     let uid = object.uid().unwrap_or_default();
     let has_claimed_path = matches!(result, DeclareResult::Declared(_))
         || namespaces
@@ -104,11 +105,13 @@ pub(super) async fn sync_namespace(
     if !has_claimed_path && !matches!(result, DeclareResult::Pending(_)) {
         return Ok(SyncResult::default());
     }
+
     let read_live = async || {
         let status = client.get_namespace_status(&path).await;
         status.map_err(Error::node("read the namespace's status"))
     };
     let mut live = read_live().await?;
+
     let (mut refused_reviews, mut has_unsigned_reviews) = (Vec::new(), false);
     if let Some(pending) = &live.governance {
         let status = object.status.as_ref();
@@ -127,6 +130,7 @@ pub(super) async fn sync_namespace(
         };
         live = read_live().await?;
     }
+
     let request = match &live.governance {
         Some(pending) => client.get_publish_request(&pending.request_id).await,
         None => Ok(None),
@@ -134,12 +138,14 @@ pub(super) async fn sync_namespace(
     let request = request
         .map_err(Error::node("read the governance request"))?
         .map(Box::new);
+
     if !has_claimed_path {
         return Ok(SyncResult {
             request,
             ..SyncResult::for_pending_adoption(live.governance, refused_reviews)
         });
     }
+
     // A rejected spec changes nothing: webhook secrets stay, and the previous projections keep being updated.
     let is_rejected = matches!(result, DeclareResult::Rejected(..));
     let is_spec_in_effect =
@@ -154,10 +160,12 @@ pub(super) async fn sync_namespace(
     } else {
         webhook::sync_webhook_secrets(object, &live.failing_webhooks, context).await?
     };
+
     let accepted = namespaces.iter().find(|declared| declared.path == path);
     let viewers = accepted.and_then(|declared| declared.settings.governance.roles.get(&Role::Viewer));
     let connecting = connection::sync(object, viewers, observed.offer.as_ref(), context);
     let (connection, ca_failure) = Box::pin(connecting).await?;
+
     let delivery_report = object.status.as_ref().and_then(delivery::namespace_report);
     Ok(SyncResult {
         is_spec_in_effect,
@@ -239,6 +247,7 @@ impl SyncResult {
         let Some(live) = &self.live else {
             return Vec::new();
         };
+
         let warnings = if live.schema_warnings.is_empty() {
             String::new()
         } else {
@@ -255,6 +264,7 @@ impl SyncResult {
             let message = format!("{count} violations by published values, the first: {first}{warnings}");
             Reason::ValuesBreakSchema.with(message).condition(SCHEMA_VALID, "False")
         });
+
         let overdue_keys = &live.rotation_due;
         let rotation = (!overdue_keys.is_empty()).then(|| {
             let listed: Vec<_> = overdue_keys
@@ -274,12 +284,14 @@ impl SyncResult {
             );
             Reason::ValuesTooOld.with(message).condition(ROTATION_DUE, "True")
         });
+
         let undelegated = live.is_undelegated.then(|| {
             let message = "this Kubernetes namespace may not declare the path any more: the settings in force stay, \
                            and no change of this object counts until spec.delegations of the ConfmanCluster allows it \
                            again";
             Reason::DelegationRemoved.with(message).condition(DELEGATED, "False")
         });
+
         let delivered = self
             .delivered
             .as_ref()

@@ -39,6 +39,7 @@ pub(super) async fn sync_webhook_secrets(
     if webhooks.is_empty() && !had_webhooks {
         return Ok(None);
     }
+
     let path = translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?;
     let namespace = object.namespace().unwrap_or_default();
     let api = context.namespaced_api::<Secret>(&namespace);
@@ -58,6 +59,7 @@ pub(super) async fn sync_webhook_secrets(
         }
     }
     apply_secret_files(object, files, context).await?;
+
     failures.extend(failing.iter().map(|FailingWebhook { name, last_result }| {
         let message = format!("webhook {name}: the last message was not delivered: {last_result}");
         Reason::DeliveryFails.with(message)
@@ -98,6 +100,7 @@ fn render_secret_file(
         );
         return Err(Reason::SecretNotLabelled.with(message));
     }
+
     let invalid = |what: &str| Reason::SecretInvalid.with(format!("webhook {}: Secret {name} {what}", webhook.name));
     let entry = |entry: &str| crate::secret::entry_text(secret, entry);
     // The Secret must also name this config namespace: teams may share a Kubernetes namespace, and a delivery sends the
@@ -112,6 +115,7 @@ fn render_secret_file(
         );
         return Err(Reason::SecretOfAnother.with(message));
     }
+
     let mut text = format!("only: {path}\n");
     let keys = entry("key").unwrap_or_default().lines();
     for line in keys.map(str::trim).filter(|line| !line.is_empty()) {
@@ -122,6 +126,7 @@ fn render_secret_file(
         }
         text.extend([line, "\n"]);
     }
+
     if let Some(pem) = entry("ca.crt") {
         let certificates = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
         let certificates = certificates.ok().filter(|certificates| !certificates.is_empty());
@@ -129,12 +134,14 @@ fn render_secret_file(
             text.extend(["ca: ", &STANDARD.encode(&certificate), "\n"]);
         }
     }
+
     if let Some(token) = entry("token").map(str::trim) {
         if token.contains(['\n', '\r']) {
             return Err(invalid("has an entry `token` of more than one line"));
         }
         text.extend(["token: ", token, "\n"]);
     }
+
     match translate::secret_file_name(path.as_str(), &webhook.name) {
         Ok(file) => Ok((file.as_str().to_owned(), text)),
         Err(error) => Err(invalid(&format!("cannot be given to the nodes: {error}"))),

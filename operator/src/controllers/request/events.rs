@@ -47,17 +47,20 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
     let counted = status.counted_approvals.unwrap_or(0);
     let required = status.required_approvals.unwrap_or(0);
     let version = status.published_version.unwrap_or(0);
+
     let is_approval = |step: &RecordedStep| step.step.parse() == Ok(StepKind::Approved);
     let is_approved = status.recorded.iter().any(is_approval) || !status.pull_requests.is_empty();
     let is_already_applied = status.conditions.iter().any(|it| it.reason == Reason::AlreadyApplied);
     let earlier_submission = status.recorded.first().filter(|first| first.index < index);
     let unreviewed_submission = earlier_submission.filter(|_| status.required_approvals == Some(0));
+
     let (reason, note) = match kind.parse().ok() {
         Some(StepKind::Approved) => (
             "ApprovalRecorded",
             format!("approved by {actor} ({counted} of {required})"),
         ),
         Some(StepKind::Rejected) => ("RejectionRecorded", format!("rejected by {actor}")),
+
         Some(StepKind::Published) if let Some(submission) = unreviewed_submission => {
             let what = match &status.base_versions {
                 Some(keys) => format!("{} keys published", keys.len()),
@@ -87,6 +90,7 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
             "AlreadyPublished",
             format!("{actor} requested the value that version {version} already has: nothing has changed"),
         ),
+
         Some(StepKind::Superseded) if version > 0 => (
             "AlreadyApplied",
             format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE_MESSAGE}"),
@@ -98,8 +102,10 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
             let message = stalled.map(|found| found.message.clone());
             ("Superseded", message.unwrap_or_default())
         }
+
         Some(_) | None => (kind.as_str(), format!("{} by {actor}", kind.to_lowercase())),
     };
+
     EventSpec {
         is_warning: matches!(reason, "RejectionRecorded" | "Superseded" | "AlreadyApplied"),
         reason: reason.to_owned(),

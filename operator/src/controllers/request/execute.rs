@@ -32,6 +32,7 @@ pub(super) async fn execute(
     let Some(client) = client else {
         return Ok(result);
     };
+
     let signer = StampSigner::new(&observed.object, client, context);
     let mut is_changed = false;
     match plan {
@@ -65,6 +66,7 @@ pub(super) async fn execute(
             }
         }
     }
+
     result.request = if is_changed {
         let read = client.get_publish_request(&observed.id).await;
         read.map_err(Error::node("read the request"))?
@@ -108,6 +110,7 @@ async fn relay_review(
             (review, outcome)
         }
     };
+
     match outcome {
         CommandResult::Accepted(()) => Ok(true),
         CommandResult::Refused(reason, message) => {

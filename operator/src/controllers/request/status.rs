@@ -46,6 +46,7 @@ pub(super) fn compute_status(
         archived: false,
         ..old.clone()
     };
+
     let desired = match (plan, &result.request, &result.rejection) {
         (Plan::Deleting, _, _) | (Plan::Submit(_) | Plan::Close | Plan::Relay(_), None, None) => return None,
         (Plan::Wait(Cause { reason, message }), _, _) if *reason == Reason::NamespaceMissing && is_open(&old) => {
@@ -57,6 +58,7 @@ pub(super) fn compute_status(
         // A temporary outage does not change the request, so keep the last known state.
         (Plan::Wait(cause), _, _) if old.state.is_some() => return Some(status_during_outage(old, cause)),
         (Plan::Wait(cause), _, _) => cause.reconciling(),
+
         (Plan::Submit(_), None, Some(cause)) if cause.reason == Reason::Forbidden => Reason::Forbidden
             .with(forbidden_message(observed, &cause.message))
             .stalled(),
@@ -68,6 +70,7 @@ pub(super) fn compute_status(
         (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Close | Plan::Relay(_), None, Some(cause)) => {
             cause.stalled()
         }
+
         (Plan::Submit(_) | Plan::Close | Plan::Relay(_), Some(request), _) => {
             copy_from_view(request, &mut next);
             if matches!(plan, Plan::Submit(_)) && request.state == RequestState::Published {
@@ -79,11 +82,13 @@ pub(super) fn compute_status(
             desired
         }
     };
+
     if result.request.is_none() {
         // The cluster does not know the request, so any existing fields are forged or from another object.
         clear_except_reviews(&mut next);
         next.warnings = to_status_warnings(&result.warnings);
     }
+
     next.violations = current_violations(&old, result);
     let generation = observed.object.meta().generation;
     next.observed_generation = generation;
@@ -191,6 +196,7 @@ pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishR
     // Earlier releases wrote nested keys without slashes. Convert them, so that the spelling alone does not count as a
     // change of the diff.
     let decided_diff = status.diff.clone().filter(|_| !is_open(status)).map(show_keys);
+
     status.state = Some(request.state.to_string());
     status.digest = Some(request.digest.to_string());
     status.required_approvals = Some(i32::from(required));
@@ -199,6 +205,7 @@ pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishR
     status.unmet_machine_rules = approvals::unmet_machine_rules(request);
     status.native_approvals_missing = approvals::native_missing(request);
     status.pull_requests = approvals::pull_requests(request);
+
     status.published_version = request.published_version.map(saturating_i64);
     status.undo_window = request.undo_window.map(|window| window.to_string());
     status.auto_undo = request.auto_undo.then_some(true);
@@ -211,9 +218,11 @@ pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishR
         time: undone.at.to_string(),
         comment: undone.comment.clone(),
     });
+
     let changed = request.changes.iter().filter(|change| !change.unchanged);
     let base_versions = changed.map(|change| (change.key.to_string(), saturating_i64(change.base_version)));
     status.base_versions = (!request.changes.is_empty()).then(|| base_versions.collect());
+
     let review = request.review.as_ref();
     // The cluster omits the diff once its base version is no longer retained; keep the last one then.
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
@@ -224,6 +233,7 @@ pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishR
         (status.diff, status.effective) = Default::default();
     }
     status.needs_admin = needs_admin(request);
+
     // The cluster reports no warnings for a decided request, so keep those that the reviewers saw.
     if !request.state.is_final() {
         status.warnings = to_status_warnings(&request.warnings);
@@ -234,8 +244,10 @@ pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishR
         // The stored warnings may quote a value that the diff now hides.
         status.warnings.clear();
     }
+
     let eligible = review.into_iter().flat_map(|review| &review.eligible_approvers);
     status.eligible_approvers = eligible.take(MAX_APPROVERS).map(ToString::to_string).collect();
+
     let step = |step: &StepView| RecordedStep {
         step: format!("{:?}", step.kind),
         actor: step.actor.to_string(),
@@ -259,14 +271,17 @@ fn state_conditions(observed: &Observed, request: &PublishRequestView, obstacle:
         let actor = last_step.map(|step| step.actor.to_string()).unwrap_or_default();
         format!("{prefix} {actor}{}", comment.unwrap_or_default())
     };
+
     if let Some(mut desired) = temporary_conditions(request) {
         desired.push(accepted);
         return desired;
     }
+
     let mut desired = match request.state {
         RequestState::PendingReview | RequestState::Approved => {
             return vec![accepted, approved_condition(request, obstacle)];
         }
+
         RequestState::Published if let Some(undone) = &request.undone => {
             let message = terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref());
             Reason::Undone.with(message).stalled()
@@ -281,10 +296,12 @@ fn state_conditions(observed: &Observed, request: &PublishRequestView, obstacle:
             let message = published_message(request) + review + &window.unwrap_or_default();
             published_reason(request).with(message).ready()
         }
+
         RequestState::Unknown => {
             let message = "the nodes report a state that this operator does not know; upgrade the operator";
             vec![Reason::UnknownState.with(message).condition("Ready", "Unknown")]
         }
+
         RequestState::Rejected => Reason::Rejected.with(closed_by("rejected by")).stalled(),
         RequestState::Withdrawn if let Some(path) = observed.changed_path(request) => {
             let (name, earlier) = (&observed.object.spec.namespace_ref.name, &request.namespace);
@@ -293,6 +310,7 @@ fn state_conditions(observed: &Observed, request: &PublishRequestView, obstacle:
             Reason::PathChanged.with(message).stalled()
         }
         RequestState::Withdrawn => Reason::Withdrawn.with(closed_by("withdrawn by")).stalled(),
+
         RequestState::Superseded if request.is_already_applied() => already_applied_conditions(observed, request),
         // A step by the operator principal means that the Raft leader superseded the request when it was due to be
         // published.
@@ -307,6 +325,7 @@ fn state_conditions(observed: &Observed, request: &PublishRequestView, obstacle:
             .stalled(),
         RequestState::Superseded => Reason::Superseded.with(closed_by("approved too late by")).stalled(),
     };
+
     desired.push(accepted);
     desired
 }

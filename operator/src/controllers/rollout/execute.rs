@@ -73,6 +73,7 @@ pub(super) async fn execute(
     for event in events::watch_events(old, &next) {
         context.publish_event(owner.object, event).await;
     }
+
     let mut has_moved = false;
     let mut has_written = false;
     for step in steps {
@@ -81,6 +82,7 @@ pub(super) async fn execute(
             Step::DeleteCopy(name) => {
                 Box::pin(config_map::delete_unless_used(&namespace, &name, context)).await?;
             }
+
             Step::Restart {
                 workload,
                 uid,
@@ -96,6 +98,7 @@ pub(super) async fn execute(
             Step::Evict { workload, name, uid } => {
                 record_denial(&mut next, &workload, evict(owner, &name, &uid).await?);
             }
+
             Step::Undo { id, digest, cause } => {
                 let rejection = undo_request(owner, &id, digest, &cause).await?;
                 blame::forget_untested(&mut next.workloads, id.as_str());
@@ -107,6 +110,7 @@ pub(super) async fn execute(
                     rejection.as_deref(),
                 );
             }
+
             // After one move, the others were planned for an earlier state.
             Step::Move(_) if has_moved => {}
             Step::Move(step) => {
@@ -117,8 +121,10 @@ pub(super) async fn execute(
                 }
             }
         }
+
         progress.store(Some(&next), &mirrors, owner).await?;
     }
+
     Ok(has_moved || has_written)
 }
 

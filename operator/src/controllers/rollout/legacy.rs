@@ -172,6 +172,7 @@ async fn advance_rollout(
     if stages.is_empty() {
         return Ok(None);
     }
+
     let name = &projection.config_map_name;
     let attempt = async {
         let stored = progress.rollout(name).cloned();
@@ -179,6 +180,7 @@ async fn advance_rollout(
             Ok(observed) => observed,
             Err(failure) => return Ok(Err(failure)),
         };
+
         let workloads: Vec<_> = stages.iter().flat_map(|stage| stage.workloads.clone()).collect();
         let (mut status, actions) = owner
             .plan_with_facts(&workloads, |facts| plan::plan(&observed, facts))
@@ -190,11 +192,13 @@ async fn advance_rollout(
         execute::execute_rollout(owner, &observed, status, actions.steps, progress).await?;
         Ok(Ok(actions.requeue))
     };
+
     let failure = match attempt.await {
         Ok(Ok(requeue)) => return Ok(requeue),
         Ok(Err(failure)) => failure,
         Err(error) => config_map::classify_denial(error, owner.object, owner.context)?,
     };
+
     if let Some(mut status) = progress.rollout(name).cloned() {
         record_blocked(&mut status, failure);
         progress.store_rollout(&status, owner).await?;

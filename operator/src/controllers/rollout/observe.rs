@@ -78,6 +78,8 @@ impl<'a> RolloutOwner<'a> {
             state,
             stored_progress,
         };
+
+        // The plan comes from the nodes, and may not match the object yet.
         let declared = &self.object.spec.projections;
         let mut planned = observed.plan.stages.iter().flat_map(|stage| stage.config_maps.keys());
         if !planned.all(|name| {
@@ -91,6 +93,7 @@ impl<'a> RolloutOwner<'a> {
         if has_restart_stage != observed.plan.has_restart_stage() {
             return Ok(None);
         }
+
         for projection in declared {
             let name = &projection.config_map_name;
             let stages = observed
@@ -106,6 +109,7 @@ impl<'a> RolloutOwner<'a> {
                 observed.projections.push(found);
             }
         }
+
         if let Some(oldest) = observed.state.view.changes.first()
             && observed.needs_publications()
         {
@@ -116,6 +120,7 @@ impl<'a> RolloutOwner<'a> {
                 .await;
             observed.publications = listed.map_err(Error::node("list what was published"))?;
         }
+
         Ok(Some(observed))
     }
 
@@ -192,6 +197,7 @@ impl<'a> RolloutOwner<'a> {
             found.config_maps.push((name, existing));
         }
         found.read_deploys();
+
         for view in &state.stage_views {
             self.render(projection, state, view.changes.clone(), &mut found).await?;
         }
@@ -200,6 +206,7 @@ impl<'a> RolloutOwner<'a> {
             self.render(projection, state, unfailed_changes(state), &mut found)
                 .await?;
         }
+
         if let Some(last_good) = found.last_good(state)
             && found.is_missing()
         {
@@ -219,6 +226,7 @@ impl<'a> RolloutOwner<'a> {
                 first_values.find_awaited(self.node_client, self.context).await?
             };
         }
+
         Ok(found)
     }
 

@@ -68,6 +68,8 @@ enum Move {
 
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions) {
     let mut actions = Actions::default();
+
+    // Nothing is planned until the pods of the workloads have been read.
     for (name, workload) in &facts.workloads {
         if let Ok(workload) = workload {
             actions.request_pods(name, workload);
@@ -76,17 +78,20 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     if !actions.missing.pods.is_empty() {
         return (Planned::default(), actions);
     }
+
     let mut maps = Vec::new();
     let mut mirrors = Vec::new();
     for projection in &observed.projections {
         mirrors.push(config_maps::plan(observed, facts, projection, &mut maps, &mut actions));
     }
+
     let mut progress = observed.stored_progress.clone();
     let mut own = progress.rollout.take().unwrap_or_default();
     let mut members = members::describe(observed, facts, &maps, &mut own);
     connection::update(observed, &mut members, &mut own, facts.now);
     let copy_blocker = copies::plan(observed, &maps, &members, &mut own, &mut actions);
     let obstacle = isolation::find_obstacle(observed, &mut own);
+
     let mut pass = Pass {
         observed,
         facts,
@@ -97,6 +102,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     };
     pass.decide_evidence();
     pass.follow_nodes();
+
     let write_blocker = mirrors
         .iter()
         .find_map(|status| status.blocked.clone())
@@ -107,20 +113,24 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     let is_held = holds::blocks_queue(holds.clone());
     let is_change_hidden = is_held && holds.clone().any(|hold| hold.hides_change);
     let is_written = has_copies && !is_change_hidden && maps.iter().all(|map| map.is_written || map.is_deferred);
+
     let soak = pass.deliver(is_written, write_blocker.is_some());
     // A `ConfigMap` that cannot be written must not keep out the change that would mend it.
     let may_start = (is_written || write_blocker.is_some()) && !is_held && obstacle.is_none();
     if let Some(next) = pass.next_move(may_start, write_blocker.is_some()) {
         pass.make_move(next);
     }
+
     pass.plan_undos();
     let late_undos = pass.monitor_untested();
     pass.actions.steps.extend(late_undos);
+
     pass.progress.blocked = pass.progress.blocked.take().or(obstacle);
     pass.report(&soak, write_blocker);
     for (status, projection) in mirrors.iter_mut().zip(&observed.projections) {
         mirror::fill_projection(&pass, projection, status);
     }
+
     let observation = Some(mirror::observation(&pass));
     (
         Planned {
@@ -297,6 +307,7 @@ impl Pass<'_> {
         if observed.is_watch() || observed.attempt().is_some() {
             return true;
         }
+
         if self
             .members
             .iter()
@@ -305,6 +316,7 @@ impl Pass<'_> {
         {
             return false;
         }
+
         let since = parse_time(self.own.failed_at.as_ref()).map(|at| self.facts.now.duration_since(at));
         let is_recent = since.is_some_and(|since| since < MAX_COOL_DOWN);
         let is_returning = |member: &Member<'_>| {
@@ -317,6 +329,7 @@ impl Pass<'_> {
                 .any(|pod| pod.is_recovering || pod.state == PodState::Starting);
             is_restarting || (is_recent && is_recovering && member.status.was_down)
         };
+
         // Changes that were queued again have breached no check, so there is nothing to recover from.
         let were_requeued = self
             .own
@@ -324,6 +337,7 @@ impl Pass<'_> {
             .iter()
             .any(|change| !change.failed && Some(change.revision) <= self.own.requeued_at);
         let rules = selection::resolve_checks(observed, observed.groups.iter(), &self.members, |_| false);
+
         let message = if self.members.iter().any(is_returning) {
             "waiting for pods to return to the last good values"
         } else if is_recent && !were_requeued && checks::is_baseline_failing(&rules, self.facts, &mut self.actions) {
@@ -331,6 +345,7 @@ impl Pass<'_> {
         } else {
             return true;
         };
+
         self.own.message = Some(message.to_owned());
         self.actions.requeue_within(health::SOAK_POLL_INTERVAL);
         false

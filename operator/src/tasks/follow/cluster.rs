@@ -120,6 +120,7 @@ impl ChangeStream<'_> {
         let mut earliest_flush = Instant::now();
         // A node that cannot replay every change after this ID sends `Reset` instead of `Ready`.
         let is_resuming = self.watch.last_id().is_some();
+
         loop {
             // Flush before reading on, so that a stream that never pauses cannot starve the controllers.
             if !changes.is_empty() && flush_at <= Instant::now() {
@@ -127,6 +128,7 @@ impl ChangeStream<'_> {
                 (flush_at, event_count) = (end, 0);
                 earliest_flush = Instant::now() + MIN_BATCH_INTERVAL;
             }
+
             match timeout_at(flush_at, self.watch.next()).await {
                 Ok(Ok(WatchEvent::Change(_, change))) => {
                     if changes.is_empty() {
@@ -137,6 +139,7 @@ impl ChangeStream<'_> {
                         event_count += usize::from(self.queue_change_event(&change));
                     }
                 }
+
                 Ok(Ok(WatchEvent::Ready(_))) if is_resuming => {
                     // No outage precedes the renewal of a healthy stream, so there is nothing to catch up on.
                     if !std::mem::take(&mut is_renewal) {
@@ -151,6 +154,7 @@ impl ChangeStream<'_> {
                         self.context.due_archive_checks.set(&self.cluster.id, ());
                     }
                 }
+
                 Ok(Err(error)) => {
                     // The next stream resumes after these changes.
                     self.trigger_affected(&changes);
@@ -307,6 +311,7 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
         AuditAction::ConfigUnreviewed if change.request.is_some() => ("RequestPublished", "published without review"),
         AuditAction::ConfigUnreviewed => ("WrittenWithoutReview", "wrote without review"),
         AuditAction::ConfigRolledBack => ("RolledBack", "rolled back"),
+
         AuditAction::ClusterInitialised
         | AuditAction::ClusterRecovered
         | AuditAction::StampKeyRegistered
@@ -326,6 +331,7 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
         | AuditAction::DraftDeleted
         | AuditAction::RotationDue => return None,
     };
+
     let request_suffix = match &change.request {
         Some(request) if is_http_request(&request.id) => format!(" (publish request {})", request.id),
         Some(_) => return None,
@@ -336,6 +342,7 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
         None if is_verification => "a change set".to_owned(),
         None => "a change of governance".to_owned(),
     };
+
     Some(EventSpec {
         is_warning: change.action == AuditAction::ConfigUnreviewed && change.request.is_none(),
         reason: reason.to_owned(),

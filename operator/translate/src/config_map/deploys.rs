@@ -353,6 +353,7 @@ impl Deploys {
             None => (edit_between(&base, &update.manifest), update.manifest.clone()),
         };
         let merged = self.known.merge(&edit, &permanent, Winner::Edit);
+
         let id = new_id(&(&update.config_map, &manifest), at);
         let deploy = Deploy {
             copy_id: self.pending.as_ref().map_or(&id, |pending| &pending.copy_id).clone(),
@@ -367,6 +368,7 @@ impl Deploys {
             at,
             manifest,
         };
+
         let content = self.outcome(&deploy).content;
         let (replaced, kept): (Vec<String>, Vec<String>) = if update.is_by_hand() {
             let hotfixes = edit_between(&base, &permanent);
@@ -380,6 +382,7 @@ impl Deploys {
         } else {
             (merged.conflicts, content.conflicts)
         };
+
         let describe_loss = |key: &String| self.known.describe_loss(key, [&base, &permanent, &merged.files]);
         let conflicts = Conflicts {
             lost_lines: replaced.iter().map(describe_loss).collect(),
@@ -518,11 +521,13 @@ impl Deploys {
         if is_trial && outcome.edit.is_empty() {
             outcome.edit.clone_from(&deploy.edit);
         }
+
         let baking = staged.filter(|_| outcome.edit.is_empty());
         let restarted_templates = (baking.is_some() || is_trial).then(|| deploy.workloads_digest());
         if let Some(baking) = baking {
             baking.manifest_before = Some(base.clone());
         }
+
         if self.is_rollback(&deploy) {
             // What was rolled back may be bad, so deploying it again is no rollback.
             self.previous = None;
@@ -532,15 +537,18 @@ impl Deploys {
                 restarted_templates,
             });
         }
+
         let is_by_hand = deploy.hand_edit.is_some();
         let beside = self.pending.take().zip(deploy.hand_edit);
         self.pending = beside.map(|(pending, edit)| self.rebase(pending, &edit, &outcome.permanent));
         self.block = None;
         self.ignored.clear();
         self.manifest = Some(deploy.manifest);
+
         if outcome.edit.is_empty() {
             return;
         }
+
         self.content = outcome.content.files;
         self.temporary = edit_between(&outcome.permanent, &self.content);
         self.restarting_since = (pods == Pods::Restart).then_some(deploy.at);
@@ -551,6 +559,7 @@ impl Deploys {
                 is_by_hand,
             });
         }
+
         // This deploy builds on the one that is baking.
         self.keep_baking_deploy();
         self.add_unrecorded(Unrecorded {

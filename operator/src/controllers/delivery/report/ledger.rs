@@ -57,6 +57,8 @@ impl ReportBuilder {
             None if change.is_some_and(|change| change.revision > watch.revision) => Progress::Unseen,
             None => Progress::Finished,
         };
+
+        // Some changes have an outcome that does not depend on any pod.
         let unused = change.and_then(|change| rollout.unused.iter().find(|unused| unused.revision == change.revision));
         if let Some(change) = change {
             if pending.is_empty() && change.revision <= watch.first_revision && change.origin == ValueOrigin::Own {
@@ -75,6 +77,7 @@ impl ReportBuilder {
                 self.add_message(DeliveryReason::PartlyProjected, SOME_SECRETS_MESSAGE);
             }
         }
+
         let mut workloads = Vec::new();
         let left_out = unused.map_or(&[][..], |unused| &unused.workloads);
         for workload in watch.workloads.iter().filter(|workload| !is_among(workload, left_out)) {
@@ -86,6 +89,7 @@ impl ReportBuilder {
             });
         }
         self.entries.extend(pending.iter().map(|entry| ledger.describe(entry)));
+
         // A disconnected workload has also lost the changes that it once had.
         let is_lost = pending.is_empty() && !rollout.disconnected.is_empty();
         if change.is_none() || is_lost || pending.iter().any(|entry| !entry.failed) {
@@ -100,6 +104,7 @@ impl ReportBuilder {
         }
         let is_unwritable =
             change.is_none() && covers_all(status) && status.rollouts.iter().any(|mirror| mirror.blocked.is_some());
+
         if progress == Progress::Unseen {
             self.add_message(DeliveryReason::Queued, "waiting for the operator to start its rollout");
         } else if progress == Progress::Finished && !is_lost && !is_unwritable {
@@ -107,6 +112,7 @@ impl ReportBuilder {
             let is_latest = change.is_none_or(|change| rollout.latest.contains(&change.revision));
             self.add_finished(&ledger, &workloads, is_latest);
         }
+
         if change.is_none() {
             self.add_namespace_state(&ledger);
         }

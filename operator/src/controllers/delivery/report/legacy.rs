@@ -21,15 +21,18 @@ impl ReportBuilder {
     pub(super) fn add_rollout(&mut self, rollout: &RolloutStatus, change: Option<PublishedChange>) {
         let lists_change = |indexes: &[i64]| change.is_some_and(|change| indexes.contains(&change.revision));
         let is_about = |revision| change.is_none_or(|change| change.revision == revision);
+
         let held: Vec<_> = held_failures(rollout).filter(|it| is_about(it.revision)).collect();
         let messages = held.iter().map(|it| format!("{}. {HELD_MESSAGE}", it.message));
         self.add(DeliveryReason::RolloutFailed, "", messages.collect::<BTreeSet<_>>());
         if change.is_some() && !held.is_empty() {
             return;
         }
+
         if lists_change(&rollout.deferred) {
             return self.add_message(DeliveryReason::Queued, DEFERRED_MESSAGE);
         }
+
         let is_retrying = rollout.failed.iter().any(|it| it.retrying && is_about(it.revision));
         let is_finished = change.is_some_and(|change| change.revision <= last_good_revision(rollout)) && !is_retrying;
         let is_finished = is_finished || lists_change(&rollout.delivered_early);
@@ -42,6 +45,7 @@ impl ReportBuilder {
         if is_finished && lists_change(&rollout.unprojected) {
             return self.add_message(DeliveryReason::Delivered, NO_PROJECTED_CHANGE_MESSAGE);
         }
+
         let is_queued = change.is_some_and(|change| rollout.revision < change.revision);
         let mut stage_workloads = Vec::new();
         for stage in &rollout.stages {
@@ -52,6 +56,7 @@ impl ReportBuilder {
             });
             stage_workloads.extend(workloads.map(|workload| (stage.name.as_str(), workload)));
         }
+
         if !is_finished {
             self.add(DeliveryReason::RolloutBlocked, "", rollout.blocked.clone());
         }
@@ -62,6 +67,7 @@ impl ReportBuilder {
         if lists_change(&rollout.partly_withheld) {
             self.add_message(DeliveryReason::PartlyProjected, SOME_SECRETS_MESSAGE);
         }
+
         // Stage details describe only the newest rollout, so report them only for a change that is part of it.
         if change.is_none() || lists_change(&rollout.changes) {
             let untested = rollout.stages.iter().filter(|stage| stage.untested);
@@ -69,6 +75,7 @@ impl ReportBuilder {
             self.add(DeliveryReason::Untested, "", untested);
             self.add_crash_loops(rollout.stages.iter().flat_map(|stage| &stage.workloads), false);
         }
+
         let monitoring_reason = if is_baking(rollout) {
             DeliveryReason::Baking
         } else {

@@ -30,6 +30,7 @@ pub(super) async fn execute_rollout(
     for event in events.unwrap_or_default() {
         context.publish_event(owner.object, event).await;
     }
+
     let mut is_denied = false;
     for step in steps {
         match step {
@@ -38,12 +39,14 @@ pub(super) async fn execute_rollout(
             Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => continue,
             // A projection's rollout moves no readers.
             Step::Move(_) | Step::Evict { .. } | Step::DeleteCopy(_) => {}
+
             Step::Write(write) => {
                 if let Err(error) = config_map::write(owner.object, write, context).await {
                     record_blocked(&mut status, config_map::classify_denial(error, owner.object, context)?);
                     is_denied = true;
                 }
             }
+
             Step::Restart {
                 workload,
                 uid,
@@ -58,12 +61,15 @@ pub(super) async fn execute_rollout(
                 let denial = restart_denial(&format!("pod {name}"), deleted)?;
                 record_restart(&mut status, &workload, denial.as_deref());
             }
+
             Step::Undo { id, digest, cause } => {
                 let rejection = undo_request(owner, &id, digest, &cause).await?;
                 record_undo(&mut status, id.as_str(), rejection.as_deref());
             }
         }
+
         progress.store_rollout(&status, owner).await?;
     }
+
     Ok(())
 }

@@ -39,6 +39,7 @@ impl<'a> RolloutOwner<'a> {
                 Err(error) => return source::classify_error(name, error).map(Err),
             }
         }
+
         let fetched = source::fetch_files_without(
             self.object,
             projection,
@@ -59,6 +60,8 @@ impl<'a> RolloutOwner<'a> {
             }
             (Err(failure), None) => return Ok(Err(failure)),
         };
+
+        // The publications are listed after the content was read, so that none that it includes is missed.
         let (mut held, mut publications) = (Vec::new(), Vec::new());
         if let Some(stored) = &mut stored_status {
             let all = match self.list_publications(projection, stored).await {
@@ -72,6 +75,7 @@ impl<'a> RolloutOwner<'a> {
             }
             (held, publications) = left_out.split(stored, all);
         }
+
         let mut config_maps = BTreeMap::new();
         for stage in stages {
             let found = config_map::read(self.object, &stage.config_map, self.context).await?;
@@ -83,6 +87,7 @@ impl<'a> RolloutOwner<'a> {
             }
             config_maps.extend(found.map(|map| (stage.config_map.clone(), map)));
         }
+
         // Read every snapshot that the plan may need: for the stored status, the stages' current contents and the live
         // content.
         let mut names = stored_status.as_ref().map(required_snapshots).unwrap_or_default();
@@ -93,6 +98,7 @@ impl<'a> RolloutOwner<'a> {
             let found = config_map::read(self.object, &name, self.context).await?;
             config_maps.extend(found.map(|map| (name, map)));
         }
+
         Ok(Ok(Observed {
             owner: self.object,
             projection_name: name,

@@ -79,12 +79,14 @@ fn plan_stages(
         let newer = History::between(&observed.publications, stage.revision, status.revision);
         is_behind(stage) && newer.undoes_earlier_change()
     };
+
     let is_urgent = |it: &Publication| it.is_urgent && status.changes.contains(&saturating_i64(it.index));
     let urgent_soak = observed
         .publications
         .iter()
         .any(is_urgent)
         .then_some(Terms::URGENT_SOAK);
+
     let mut stages = status.stages.clone();
     let is_halted = stages.iter().any(|stage| stage.failure.is_some() && is_behind(stage));
     let (mut earlier_have_passed, mut signal) = (true, HealthSignal::Healthy);
@@ -96,6 +98,7 @@ fn plan_stages(
         let is_undone = status.digest == last_good.digest
             || (is_undo_only && (has_undone_change(stage_status) || !is_behind(stage_status)));
         let soak_with_undo = shortens_soak.then_some(if is_undo_only { Period::ZERO } else { MAX_SOAK_WITH_UNDO });
+
         let target = StageTarget {
             digest: &status.digest,
             revision: status.revision,
@@ -107,9 +110,11 @@ fn plan_stages(
             unprojected_changes: &unprojected_changes,
             write_failure: contents::plan_config_map_write(observed, &spec.config_map, &observed.live_content).err(),
         };
+
         signal = signal.max(stage::plan(observed, facts, spec, &target, &mut stages[index], actions));
         earlier_have_passed &= has_passed(status, &stages[index]) && stages[index].failure.is_none();
     }
+
     status.stages = stages;
     signal
 }
@@ -129,16 +134,19 @@ fn revert_failed_stages(
     if !contents.contains_key(&last_good.digest) || is_pure_undo(observed, status) {
         return false;
     }
+
     let is_blamed = status.stages.iter().any(|stage| stage.change_blamed);
     let annotation = stage::restart_annotation(status.revision, &last_good.digest, status.retries);
     let is_activation = |index: &i64| failed::is_activation(&observed.publications, *index);
     let has_only_activations = !status.changes.is_empty() && status.changes.iter().all(is_activation);
+
     let mut has_reverted = false;
     for (stage, spec) in status.stages.iter_mut().zip(observed.stages) {
         // An activation stays in the stages that it has reached.
         if has_only_activations && stage.digest == status.digest {
             continue;
         }
+
         let was_down = stage.workloads.iter().any(|workload| workload.was_down);
         let has_failed_while_active = stage.failure.is_some() && stage.restart.is_some() && !was_down;
         let has_crashed = stage.workloads.iter().any(|it| it.state == DeliveryState::Failed);
@@ -147,10 +155,12 @@ fn revert_failed_stages(
         {
             continue;
         }
+
         (stage.digest, stage.restart) = (last_good.digest.clone(), Some(annotation.clone()));
         (stage.revision, stage.delivered_revision) = (last_good.revision, last_good.revision);
         stage.restored_at = Some(facts.now.to_string());
         stage::reset_monitoring(stage);
+
         let will_retry = has_failed_while_active && !is_blamed;
         for (workload_status, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| will_retry) {
             let found = facts.workloads.get(name).and_then(|found| found.as_ref().ok());
@@ -159,6 +169,7 @@ fn revert_failed_stages(
         }
         has_reverted = true;
     }
+
     if has_reverted {
         (status.baking_since, status.retries) = (None, status.retries.saturating_add(1));
     }

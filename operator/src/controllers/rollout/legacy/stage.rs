@@ -446,12 +446,14 @@ impl StagePlanner<'_> {
             deadline: self.spec.deadline,
             now: self.facts.now,
         };
+
         let unfinished_revisions = last_good_revision.saturating_add(1)..=self.target.revision;
         let mut signal = HealthSignal::Healthy;
         let named_workloads = self.spec.workloads.iter().zip(&self.workloads);
         for ((name, workload), workload_status) in named_workloads.zip(&mut status.workloads) {
             let assessed = health::assess_workload(workload_status, workload.as_ref().copied(), &scope, actions);
             signal = signal.max(assessed);
+
             let found = workload.as_ref().ok().zip(scope.restart_annotation);
             let step =
                 found.and_then(|(workload, restart)| restart_step(name, workload, restart, &unfinished_revisions));
@@ -460,6 +462,7 @@ impl StagePlanner<'_> {
             health::record_denial(workload_status, denial);
             actions.steps.extend(step);
         }
+
         let mut pods = self
             .usable_workloads()
             .flat_map(|workload| scope.pods_with_change(workload));

@@ -122,17 +122,20 @@ fn switch_to_published_content(
     {
         return;
     }
+
     let (live_digest, live_index) = (
         content_digest(&observed.live_content),
         saturating_i64(observed.live_content.index),
     );
     let newer = History::between(publications, status.revision, live_index);
+
     let with_secrets = || newer.changes().filter(|publication| publication.withheld_keys > 0);
     let has_only_secrets =
         |publication: &&Publication| publication.withheld_keys > 0 && publication.projected_keys == 0;
     record_indexes(&mut status.withheld, with_secrets().filter(has_only_secrets));
     let partly_withheld = with_secrets().filter(|publication| !has_only_secrets(publication));
     record_indexes(&mut status.partly_withheld, partly_withheld);
+
     let since_last_good = History::between(publications, last_good_revision(status), live_index);
     let has_undo = newer
         .iter()
@@ -150,6 +153,7 @@ fn switch_to_published_content(
         || since_last_good.changes().any(is_overtaking)
         || since_last_good.iter().any(is_replaced)
         || !contents.contains_key(&status.digest);
+
     let phase = phase(status);
     // A failed change that was undone and republished has the same content, but gets a new attempt.
     let is_resubmitted = phase == RolloutPhase::Failed && has_undo;
@@ -168,9 +172,12 @@ fn switch_to_published_content(
         }
         return;
     }
+
+    // The new content queues behind a running rollout that is still wanted.
     if phase == RolloutPhase::Running && !is_abandoned {
         return;
     }
+
     let changes = since_last_good
         .changes()
         .rev()
@@ -179,6 +186,7 @@ fn switch_to_published_content(
         .take(MAX_CHANGES)
         .map(|publication| saturating_i64(publication.index))
         .collect();
+
     let is_replaced_undelivered = |publication: &&Publication| {
         publication.is_replaced && !status.unprojected.contains(&saturating_i64(publication.index))
     };
@@ -186,6 +194,7 @@ fn switch_to_published_content(
         &mut status.replaced,
         since_last_good.changes().filter(is_replaced_undelivered),
     );
+
     (status.digest, status.revision) = (live_digest, live_index);
     (status.baking_since, status.retries) = (None, 0);
     clear_failures(status, |_, _| true);

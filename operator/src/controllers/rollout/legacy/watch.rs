@@ -194,6 +194,7 @@ impl WatchPlanner<'_> {
             let assessed = health::assess_workload(workload_status, workload.as_ref().copied(), &scope, actions);
             signal = signal.max(assessed);
         }
+
         let mut pods = self.workloads.iter().flatten().flat_map(|workload| workload.pods());
         let has_reader = pods.any(|pod| !matches!(pod.state, PodState::Waiting | PodState::Terminating));
         let mut failed_check = None;
@@ -212,6 +213,7 @@ impl WatchPlanner<'_> {
             );
             (signal, failed_check, progress.blocked) = (signal.max(outcome.signal), outcome.failure, outcome.blocked);
         }
+
         let failure = blame::find_failure(&progress.workloads, &self.workloads, failed_check);
         let is_new = |it: &blame::HealthFailure| progress.failure.is_none() || it.other_cause.is_none();
         if let Some(failure) = failure.filter(|it| !progress.change_blamed && is_new(it)) {
@@ -220,6 +222,7 @@ impl WatchPlanner<'_> {
                 .changes()
                 .partition(|it| saturating_i64(it.index) > progress.suspects_after);
             let has_failed = |it: &&Publication| !it.is_replaced && progress.failed.contains(&saturating_i64(it.index));
+
             let skip_reason = failure
                 .other_cause
                 .or(earlier.iter().any(has_failed).then_some(blame::EARLIER_FAILURE_MESSAGE));
@@ -228,9 +231,11 @@ impl WatchPlanner<'_> {
                 undos::select_undos(cause, skip_reason, suspects.iter().copied(), self.observed.path);
             let blamed = suspects.into_iter().filter(|_| skip_reason.is_none());
             record_indexes(&mut progress.failed, blamed);
+
             (progress.failure, progress.pending_undos) = (Some(message), undos);
             (progress.change_blamed, progress.failed_pods) = (failure.other_cause.is_none(), failure.is_of_pods);
         }
+
         signal
     }
 

@@ -70,6 +70,7 @@ pub(crate) fn from_plan(plan: &RolloutPlan, spec: &ConfigNamespaceSpec) -> Vec<G
         soak,
         kind,
     };
+
     let mut groups = Vec::new();
     for (position, stage) in plan.stages.iter().enumerate() {
         if let Some(rules) = &stage.readers {
@@ -77,6 +78,7 @@ pub(crate) fn from_plan(plan: &RolloutPlan, spec: &ConfigNamespaceSpec) -> Vec<G
             let kind = GroupKind::Readers(Box::new(rules.clone()));
             groups.push(group(position, &rules.name, field, &rules.health, rules.soak, kind));
         }
+
         for (projection, rules) in &stage.config_maps {
             let index = spec
                 .projections
@@ -96,6 +98,7 @@ pub(crate) fn from_plan(plan: &RolloutPlan, spec: &ConfigNamespaceSpec) -> Vec<G
             groups.push(group(position, &rules.name, field, &rules.health, rules.soak, kind));
         }
     }
+
     if let Some(health) = &plan.watch {
         groups.push(group(
             0,

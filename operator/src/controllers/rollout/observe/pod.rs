@@ -50,16 +50,19 @@ pub(crate) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
     if has_terminated || !owns(workload, &pod.metadata) {
         return None;
     }
+
     let created_at = pod.creation_timestamp().map_or(now, |at| at.0);
     let ready = condition(&status, "Ready");
     let ready_changed_at = ready.and_then(|ready| Some(ready.last_transition_time.as_ref()?.0));
     let exits = containers(&status).filter_map(|container| Some((container, last_exit(container, &status)?)));
     let exit = exits.max_by_key(|(_, exit)| run_finished_at(exit));
+
     let starts = containers(&status).filter_map(running_since);
     let change_times = starts
         .chain(ready_changed_at)
         .filter(|at| !(is_true(ready) && follows_resize(*at, resized_at)))
         .chain(exit.and_then(|(_, exit)| run_finished_at(exit)));
+
     let (state, message) = match deleted {
         _ if eviction.is_some() => (PodState::Evicted, with_detail("it was evicted", eviction)),
         Some(_) => (PodState::Terminating, terminating_message(pod)),
@@ -68,6 +71,7 @@ pub(crate) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
             excuse_disruption(classified, &status, follows_resize(now, resized_at))
         }
     };
+
     Some(Pod {
         name: pod.name_any(),
         uid: pod.uid().unwrap_or_default(),

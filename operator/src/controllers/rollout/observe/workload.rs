@@ -31,15 +31,18 @@ pub(crate) fn describe(workload: &Workload) -> facts::Workload {
     let references = template.spec.as_ref().map(references).unwrap_or_default();
     let mounted = references.iter().filter(|reference| reference.is_refreshed);
     let read_at_start = references.iter().filter(|reference| reference.is_read_at_start);
+
     facts::Workload {
         uid: metadata.uid.clone().unwrap_or_default(),
         opted_in_to: annotation(metadata, ROLLOUT_OPT_IN_ANNOTATION),
+
         config_maps: references.iter().map(|reference| reference.name.clone()).collect(),
         mounted: mounted.map(|reference| reference.name.clone()).collect(),
         read_at_start: read_at_start.map(|reference| reference.name.clone()).collect(),
         reloads: workload.reloads(),
         visible_keys: visible_keys(&references),
         has_reader_variables: template.spec.as_ref().is_some_and(has_reader_variables),
+
         restart_annotation: template
             .metadata
             .as_ref()
@@ -52,6 +55,7 @@ pub(crate) fn describe(workload: &Workload) -> facts::Workload {
             .iter()
             .flat_map(|spec| &spec.init_containers)
             .any(|list| !list.is_empty()),
+
         update_blocker: update_blocker.map(|blocker| match blocker {
             UpdateBlocker::Paused => PAUSED_MESSAGE,
             UpdateBlocker::OnDelete => ON_DELETE_MESSAGE,
@@ -63,11 +67,13 @@ pub(crate) fn describe(workload: &Workload) -> facts::Workload {
         max_unavailable: workload.max_unavailable(),
         max_surge: workload.max_surge(),
         is_ordered: workload.is_ordered(),
+
         is_generation_observed: replicas.is_observed,
         desired: replicas.desired,
         total: replicas.total,
         updated: replicas.updated,
         available: replicas.available,
+
         // The conversion cannot fail for a selector that the API server has validated. Even if the default matched too
         // many pods, they are also filtered by owner.
         selector: Selector::try_from(workload.selector()).unwrap_or_default().to_string(),

@@ -35,6 +35,7 @@ pub(super) fn assess_member(
         deadline: deadline::of(member),
         now,
     };
+
     let exposed = member
         .pods()
         .iter()
@@ -45,6 +46,8 @@ pub(super) fn assess_member(
         // A pod that has joined is compared with its own timestamps, not with those of the others.
         status.ready_pods = None;
     }
+
+    // During a rolling restart, the pods that lack the change are judged too.
     let is_rolling = scope.restart_annotation.is_some();
     let surplus = surplus_pods(member);
     let counts =
@@ -59,6 +62,7 @@ pub(super) fn assess_member(
         Err(_) => Ok(health::NOT_INSTALLED_WORKLOAD.clone()),
     };
     let mut signal = health::assess_workload(&mut status, judged.as_ref().map_err(|why| *why), &scope, actions);
+
     if status.state == DeliveryState::Soaking && status.desired == 0 && member.replicas() > 0 {
         status.message = None;
     }
@@ -66,6 +70,7 @@ pub(super) fn assess_member(
     if !is_rolling {
         status.updated = updated.min(status.desired);
     }
+
     let awaited = awaited_update(member).filter(|_| exposure != Exposure::Selected);
     let outage = find_outage(observed, member, own, now).map(|outage| (DeliveryState::Failed, outage));
     let verdict = outage.or(symptoms::judge(observed, member, own, &mut status, now));
@@ -88,8 +93,10 @@ pub(super) fn assess_member(
                 .get_or_insert_with(|| format!("pods that have started with the change: {updated}"));
         }
     }
+
     health::record_denial(&mut status, member.status.denial.clone());
     member.status = status;
+
     // A workload that is returning from an earlier change does not hold up the others.
     if exposure == Exposure::None && member.workload.is_ok() {
         HealthSignal::Healthy

@@ -138,6 +138,7 @@ fn evaluate_if_due(
         actions.requeue_within((EVALUATION_INTERVAL - age).unsigned_abs());
         return HealthSignal::Healthy;
     }
+
     let baseline_start = baseline.start;
     let is_new = status.failed_before.is_none();
     let baseline = is_new.then(|| get_or_request_samples(baseline, facts, actions));
@@ -158,6 +159,8 @@ fn evaluate_if_due(
         }
         (None, Some(result)) => result,
     };
+
+    // Breaches on both sides of a gap are not consecutive.
     let has_gap = age.is_some_and(|age| age > MAX_EVALUATION_GAP);
     if has_gap {
         status.breaches = 0;

@@ -49,12 +49,14 @@ pub(super) fn plan<'a>(
     let mut status = projection.stored.clone().unwrap_or_default();
     status.config_map_name.clone_from(&projection.name);
     let stored_stages = std::mem::take(&mut status.stages);
+
     if let Some(cause) = holds::find_awaited(observed, facts, projection) {
         status.blocked = None;
         status.problem = Some(to_problem(cause.clone()));
         actions.requeue_within(awaiting_interval(observed, projection));
         return status;
     }
+
     let stored_revision = observed.stored_progress.rollout.as_ref().map(|own| own.revision);
     let has_moved = stored_revision != Some(saturating_i64(observed.state.view.revision));
     let steps_before = actions.steps.len();
@@ -71,11 +73,13 @@ pub(super) fn plan<'a>(
             }
             continue;
         }
+
         let group = first_user(observed, facts, name);
         let has_copies = observed.uses_copies() && group.is_some_and(Group::has_restart);
         let position = group
             .filter(|_| !has_copies)
             .map_or(observed.bake(), |group| group.position);
+
         let stored = stored_stages.iter().find(|stage| stage.config_map_name == *name);
         let mut stage = stored.cloned().unwrap_or_default();
         stage.config_map_name.clone_from(name);
@@ -87,6 +91,7 @@ pub(super) fn plan<'a>(
             stage.digest.clone_from(current);
             stage.deferred = true;
         }
+
         let mut is_written = false;
         let was_deferred = std::mem::take(&mut stage.deferred);
         let may_wait = (was_deferred || !has_moved) && !are_earlier_settled && observed.position() < Some(position);
@@ -94,6 +99,7 @@ pub(super) fn plan<'a>(
             .zip(current.as_ref())
             .and_then(|map| holds::find(observed, projection, map, position, &stage));
         stage.held = hold.is_some();
+
         match (observed.content(projection, position), existing) {
             _ if stage.held => {
                 problems.push(describe_hold(observed.owner, name));
@@ -117,6 +123,7 @@ pub(super) fn plan<'a>(
                 let last_good = observed.content(projection, observed.unreached());
                 let is_unchanged = matches!(last_good, Some(Ok(good)) if good.digest == content.digest);
                 is_written = current.as_ref() == Some(&content.digest) || (is_paused && is_unchanged);
+
                 if stage.digest != content.digest {
                     stage.digest.clone_from(&content.digest);
                     stage.revision = saturating_i64(content.files.index);
@@ -129,6 +136,7 @@ pub(super) fn plan<'a>(
                 }
             }
         }
+
         are_earlier_settled &= is_written && has_settled(&stage, group, facts.now);
         let written_at = parse_time(stage.started_at.as_ref());
         maps.push(StagedMap {
@@ -144,6 +152,7 @@ pub(super) fn plan<'a>(
         });
         status.stages.push(stage);
     }
+
     let has_writes = actions.steps.len() > steps_before;
     record_problems(observed, problems, has_writes, &mut status);
     if status.problem.is_some() {

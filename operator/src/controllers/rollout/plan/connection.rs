@@ -40,6 +40,7 @@ fn assess(observed: &Observed<'_>, member: &mut Member<'_>, now: Timestamp) -> C
     let Some(workload) = member.workload.as_ref().ok().filter(|_| must_read) else {
         return Connection::Connected;
     };
+
     let status = &mut member.status;
     if workload
         .pods()
@@ -52,6 +53,8 @@ fn assess(observed: &Observed<'_>, member: &mut Member<'_>, now: Timestamp) -> C
         }
         return Connection::Connected;
     }
+
+    // The nodes know of no read by any of its pods.
     let is_ready_for = |pod: &Pod, period| pod.state == PodState::Ready && now.duration_since(pod.changed_at) > period;
     if member.is_polling {
         // While a change runs, its stage waits for each pod to fetch it.
@@ -66,6 +69,7 @@ fn assess(observed: &Observed<'_>, member: &mut Member<'_>, now: Timestamp) -> C
             Connection::Connected
         };
     }
+
     let has_used_projection = status.restart.iter().any(|restart| !restart.config_maps.is_empty());
     if has_used_projection && !workload.has_reader_variables {
         return Connection::Lost;
@@ -73,6 +77,7 @@ fn assess(observed: &Observed<'_>, member: &mut Member<'_>, now: Timestamp) -> C
     if status.reading_template.as_ref() == Some(&workload.template_digest) || workload.desired == 0 {
         return Connection::Connected;
     }
+
     // An older pod may have read before the operator began to look, unless the workload seems meant for a projection.
     let since = parse_time(Some(status.unread_since.get_or_insert_with(|| now.to_string())));
     let is_meant_for_projection =

@@ -16,6 +16,8 @@ use crate::rollout_phase::saturating_i64;
 pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: HealthFailure) -> bool {
     let observed = pass.observed;
     let suspects = find_suspects(pass, &failure);
+
+    // A failure that has another possible cause is not blamed on the changes.
     if pass.own.began_in_outage && suspects.iter().all(|change| change.is_urgent) {
         failure.other_cause.get_or_insert("pods were failing before it");
     }
@@ -27,10 +29,12 @@ pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: He
             .other_cause
             .get_or_insert("another workload was down without it");
     }
+
     let Some(why) = failure.other_cause else {
         record(pass, &failure, &suspects);
         return true;
     };
+
     // Readers keep the changes where returning would not help, or would hold up an incident's fix.
     let was_down = pass
         .members
@@ -40,6 +44,7 @@ pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: He
         pass.progress.blocked = Some(format!("{}. The change stays, since {why}", failure.message));
         return false;
     }
+
     let cause = format!(
         "{} failed: {}. Nothing is undone: {why}",
         name(pass, &failure),
@@ -176,6 +181,7 @@ pub(super) fn record(pass: &mut Pass<'_>, failure: &HealthFailure, suspects: &[&
     let state = &pass.observed.state;
     let path = state.view.namespace.as_str();
     let is_blamed = failure.other_cause.is_none();
+
     // A hidden change may be harmless, so it is only withheld. A watch cannot withhold it.
     let (hidden, exposed): (Vec<&RolloutChangeView>, Vec<_>) = suspects
         .iter()
@@ -186,6 +192,7 @@ pub(super) fn record(pass: &mut Pass<'_>, failure: &HealthFailure, suspects: &[&
         .iter()
         .filter(|undo| is_blamed && exposed.iter().any(|change| change.index == undo.index));
     let undos: Vec<_> = undos.map(|undo| undo.id.to_string()).collect();
+
     let mut sentences = vec![format!("{} failed: {}", name(pass, failure), failure.message)];
     if suspects.len() > 1 {
         sentences.push(blame::explain_shared_failure(suspects, &undos, path));
@@ -199,6 +206,7 @@ pub(super) fn record(pass: &mut Pass<'_>, failure: &HealthFailure, suspects: &[&
             "Temporary values hide {source}, so it is withheld but not undone"
         ));
     }
+
     if undos.is_empty() && (hidden.is_empty() || !exposed.is_empty()) {
         let sources = exposed.iter().rev().map(|change| Source::of(change));
         let why = failure
@@ -206,6 +214,7 @@ pub(super) fn record(pass: &mut Pass<'_>, failure: &HealthFailure, suspects: &[&
             .map_or_else(|| blame::explain_no_undo(sources, path), str::to_owned);
         sentences.push(format!("Nothing is undone: {why}"));
     }
+
     pass.progress.failure = Some(sentences.join(". "));
     pass.progress.pending_undos = undos;
     pass.progress.change_blamed = is_blamed;

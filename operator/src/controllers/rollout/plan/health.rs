@@ -207,6 +207,7 @@ pub(crate) fn assess_workload(
             return HealthSignal::Unhealthy;
         }
     };
+
     let has_replaced_pods = update_pod_counts(status, workload, scope);
     let pods = scope.pods_with_change(workload);
     if let Some(why) =
@@ -216,6 +217,7 @@ pub(crate) fn assess_workload(
         (status.ready_pods, status.unready_since) = (None, None);
         return HealthSignal::Unhealthy;
     }
+
     let was_soaking = status.ready_pods.is_some();
     let has_all_pods = usize::try_from(workload.desired).is_ok_and(|desired| pods.len() >= desired);
     let is_ready = has_replaced_pods
@@ -231,6 +233,7 @@ pub(crate) fn assess_workload(
         }
         return HealthSignal::Unhealthy;
     }
+
     let interruption_message = match status.interruptions {
         0 => None,
         count => Some(format!(
@@ -239,6 +242,7 @@ pub(crate) fn assess_workload(
     };
     (status.state, status.unready_since) = (State::Soaking, None);
     status.message = no_replicas_message(workload).or(interruption_message);
+
     if !was_soaking && !pods.is_empty() {
         // All pods have only just become ready. Start the timer at the next observation, so that it never includes the
         // time before.
@@ -325,6 +329,7 @@ fn count_interruption(
                 })
         }
     };
+
     // Evicted pods stay listed, so count only evictions after the last counted time. Without a restart annotation, that
     // time is also the only evidence that an evicted pod ran the change.
     let counted_until = last_interruption.max(soak_timestamps.map(|(_, latest_changed_at)| latest_changed_at));
@@ -332,6 +337,7 @@ fn count_interruption(
         scope.has_change(pod) && counted_until.map_or(scope.restart_annotation.is_some(), |at| pod.changed_at > at)
     };
     let evicted = workload.evicted.iter().filter(is_new).max_by_key(|pod| pod.changed_at);
+
     let Some(pod) = evicted.or_else(|| pods.iter().find(is_interrupted).copied()) else {
         // If all soaking pods were replaced, as by a drain, the new ones have proved nothing yet, so restart the soak.
         let has_soaked =
@@ -339,12 +345,14 @@ fn count_interruption(
         status.ready_pods.take_if(|_| !pods.iter().any(has_soaked));
         return None;
     };
+
     (status.ready_pods, status.interrupted_at) = (None, Some(pod.changed_at.to_string()));
     status.interruptions += 1;
     if status.interruptions < MAX_INTERRUPTIONS {
         return None;
     }
     status.interruptions = 0;
+
     let exit = pod.last_exit.as_ref().map(|exit| &exit.message);
     let exit = evicted.map(|pod| &pod.message).or(exit).map(|why| format!("; {why}"));
     Some(format!(
@@ -375,6 +383,7 @@ fn classify_unready_workload(
     if !scope.is_restarted(workload) {
         return (State::RollingOut, None);
     }
+
     if let Some(blocker) = workload
         .update_blocker
         .filter(|_| workload.is_generation_observed && !has_replaced_pods)
@@ -382,10 +391,12 @@ fn classify_unready_workload(
         status.unready_since = None;
         return (State::Waiting, Some(blocker.to_owned()));
     }
+
     let waited = elapsed_or_start(&mut status.unready_since, scope.now);
     if let Some(pod) = pods.iter().find(|pod| is_unready(pod)) {
         return (State::RollingOut, Some(describe_pod(pod)));
     }
+
     let state = |is_blocked| if is_blocked { State::Waiting } else { State::RollingOut };
     if let Some(error) = &workload.create_error {
         let message = format!("its pods cannot be created: {error}");
@@ -395,6 +406,8 @@ fn classify_unready_workload(
         let waited = waited.min(scope.now.duration_since(pod.changed_at));
         return (state(waited > grace_period(scope.deadline)), Some(describe_pod(pod)));
     }
+
+    // No pod with the change explains the delay, but an old one may.
     let mut all_pods = workload.pods().iter();
     let unready = all_pods.find(|pod| !pod.is_ready && pod.state != PodState::Terminating);
     let why = unready.map(|pod| format!("old {}", describe_pod(pod)));

@@ -17,6 +17,7 @@ pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, st
     let digest_at = |position| Some(observed.content(projection, position)?.as_ref().ok()?.digest.clone());
     let running = own.changes.iter().filter(|change| change.running);
     let queued = own.changes.iter().filter(|change| !change.running && !change.failed);
+
     status.digest = digest_at(0).unwrap_or_default();
     status.revision = progress.revision;
     status.first_revision = progress.first_revision;
@@ -30,6 +31,7 @@ pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, st
         .healthy_since
         .clone()
         .filter(|_| own.attempt > 0 && own.stage.is_none());
+
     status.deferred = queued.map(|change| change.revision).collect();
     status.changes.clone_from(&own.latest);
     status.replaced.clone_from(&progress.replaced);
@@ -37,6 +39,7 @@ pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, st
     status.withheld.clone_from(&own.secret);
     status.partly_withheld.clone_from(&own.partly_secret);
     status.retry_annotation.clone_from(&own.retry_annotation);
+
     let failed = own
         .changes
         .iter()
@@ -50,6 +53,7 @@ pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, st
         });
     status.failed = failed.collect();
     status.held = status.failed.iter().map(|change| change.revision).collect();
+
     for stage in &mut status.stages {
         fill_stage(pass, stage);
     }
@@ -64,6 +68,7 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
     let users: Vec<_> = pass.members.iter().filter(uses_it).collect();
     let position = users.iter().map(|member| member.group.position).min();
     let is_active = position.is_some() && position == observed.position();
+
     let to_status = |member: &&Member<'_>| {
         let mut status = WorkloadStatus {
             restart: None,
@@ -77,6 +82,7 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
         status
     };
     stage.workloads = users.iter().map(to_status).collect();
+
     let applied = users
         .iter()
         .flat_map(|member| &member.workload)
@@ -90,9 +96,11 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
     if stage.restart.is_none() && !is_active {
         stage.delivered_revision = stage.revision;
     }
+
     stage.soaking_since = progress.healthy_since.clone().filter(|_| is_active);
     stage.blocked = progress.blocked.clone().filter(|_| is_active);
     stage.untested = pass.own.untested && users.iter().all(|member| member.replicas() == 0);
+
     let has_failed = stage.failure.is_some()
         || is_active
         || stage
@@ -105,6 +113,7 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
         .filter(|_| has_failed && (pass.own.attempt == 0 || pass.failing().next().is_some()));
     stage.change_blamed = stage.failure.is_some() && progress.change_blamed;
     stage.failed_pods = stage.failure.is_some() && progress.failed_pods;
+
     let rules = users.iter().flat_map(|member| member.group.health.checks.values());
     let checks = progress
         .checks

@@ -48,6 +48,7 @@ impl<'a> Pass<'a> {
     ) -> Soak {
         let observed = self.observed;
         self.actions.requeue_within(health::SOAK_POLL_INTERVAL);
+
         let mut pod_signal = HealthSignal::Healthy;
         let mut statuses = Vec::new();
         let mut workloads = Vec::new();
@@ -64,6 +65,7 @@ impl<'a> Pass<'a> {
                 workloads.push(member.workload.clone());
             }
         }
+
         let (canary_signal, canary_failure) = self.assess_canaries();
         // A metric cannot tell an activation from the outage that it is meant to end.
         let is_activation = observed.tests_only_activations();
@@ -72,6 +74,7 @@ impl<'a> Pass<'a> {
         } else {
             self.assess_checks()
         };
+
         let workloads: Vec<_> = workloads
             .iter()
             .map(|found| found.as_ref().map_err(Clone::clone))
@@ -89,6 +92,7 @@ impl<'a> Pass<'a> {
             failure::record(self, &failure, &suspects);
             return Soak::default();
         }
+
         let selection_signal = self.update_selection(attempt, shortfalls);
         let arrival_signal = self.assess_arrival(attempt, unfetched, shortfalls);
         let write_signal = if is_written {
@@ -104,6 +108,7 @@ impl<'a> Pass<'a> {
             write_signal,
         ];
         let signal = signals.into_iter().fold(pod_signal, Ord::max);
+
         // A pod that has held up one stage would hold up each later one too.
         let has_waited = self.own.overdue_attempt == Some(self.own.attempt);
         let limit = if has_waited {
@@ -121,6 +126,7 @@ impl<'a> Pass<'a> {
                 return Soak::default();
             }
         }
+
         self.advance(attempt, signal)
     }
 
@@ -216,6 +222,7 @@ impl<'a> Pass<'a> {
             let mut members = self.members_of(group);
             group.selects_others() || members.clone().all(|member| member.replicas() == 0) || members.any(has_pod)
         };
+
         let is_installed = self.members.is_empty() || !self.facts.workloads.is_empty();
         let groups = observed
             .reached_groups()
@@ -226,6 +233,7 @@ impl<'a> Pass<'a> {
         if rules.is_empty() {
             return (HealthSignal::Healthy, None);
         }
+
         let baselines = selection::resolve_checks(observed, groups, &self.members, |member| {
             is_narrowed(member) && member.values.is_none()
         });
@@ -235,6 +243,7 @@ impl<'a> Pass<'a> {
                 status.query.clone_from(&rule.query);
             }
         }
+
         let started = parse_time(self.progress.started_at.as_ref()).unwrap_or(self.facts.now);
         let statuses = &mut self.progress.checks;
         let outcome = checks::assess_checks(
@@ -301,9 +310,11 @@ impl<'a> Pass<'a> {
             self.own.fetching_since = None;
             return HealthSignal::Healthy;
         }
+
         self.actions.requeue_within(FETCH_POLL_INTERVAL);
         let waited = elapsed_or_start(&mut self.own.fetching_since, self.facts.now);
         let is_overdue = waited > health::grace_period(self.observed.deadline());
+
         let (message, blocked) = match lacking {
             Some((name, Shortfall::Blocked(why))) => {
                 let message = format!("{name}: {why}");
@@ -324,8 +335,10 @@ impl<'a> Pass<'a> {
                 )
             }
         };
+
         self.own.message = Some(message);
         self.progress.blocked = self.progress.blocked.take().or(blocked);
+
         // A pod that starts during the bake is no reason to begin it anew.
         if attempt.is_for_everyone {
             HealthSignal::Unconfirmed
@@ -359,6 +372,7 @@ impl<'a> Pass<'a> {
     fn advance(&mut self, attempt: &AttemptView, signal: HealthSignal) -> Soak {
         let observed = self.observed;
         let period = self.period(attempt);
+
         // A watch runs across attempts, and a change's bake counts from its own publish.
         let published_at = observed
             .running()
@@ -368,6 +382,7 @@ impl<'a> Pass<'a> {
         self.progress.healthy_since = since
             .and(since.max(published_at.filter(|_| observed.is_watch())))
             .map(|at| at.to_string());
+
         let is_over = signal.advance_timer(
             period,
             &mut self.progress.healthy_since,
@@ -377,6 +392,7 @@ impl<'a> Pass<'a> {
         let since = parse_time(self.progress.healthy_since.as_ref());
         let ends_at =
             since.map(|since| period.end_from(confman_api::ids::Timestamp::from_millis(since.as_second() * 1000)));
+
         let position = observed.position().unwrap_or(0);
         let mut next = self
             .members
@@ -391,6 +407,7 @@ impl<'a> Pass<'a> {
                 .publication(change)
                 .is_some_and(|found| found.replaced_keys >= found.projected_keys + found.withheld_keys)
         };
+
         if observed.is_watch() && observed.running().all(is_replaced) {
             // No application has these changes any more, and the watch goes on with the one that replaced them.
             self.finish();
@@ -412,6 +429,7 @@ impl<'a> Pass<'a> {
         } else if self.members.iter().all(has_its_values) {
             self.finish();
         }
+
         Soak { ends_at, is_over }
     }
 

@@ -112,6 +112,7 @@ impl Pass<'_> {
             message: change.message.clone().map(show_keys),
         });
         self.own.changes = pending.collect();
+
         for old in &before.changes {
             let new = self.own.changes.iter().find(|change| change.revision == old.revision);
             if old.failed && new.is_none() {
@@ -125,6 +126,7 @@ impl Pass<'_> {
                 progress.checks.clear();
             }
         }
+
         // A watch or rollout that began before the ledger took it over keeps its earlier `first_revision`.
         let enabled_at = saturating_i64(state.enabled_at);
         let earlier = self
@@ -139,6 +141,8 @@ impl Pass<'_> {
         progress.revision = saturating_i64(state.content_revision).max(enabled_at);
         let unfinished = self.own.changes.iter().map(|change| change.first_revision - 1);
         progress.delivered_revision = unfinished.fold(progress.revision, i64::min);
+
+        // A failure stays in the status until it has no consequences left.
         let is_withheld = self
             .own
             .changes
@@ -191,6 +195,7 @@ impl Pass<'_> {
         let (observed, now) = (self.observed, self.facts.now);
         let is_new_attempt = self.own.attempt != before.attempt;
         let since = observed.attempt().map(|attempt| to_time(attempt.since).min(now));
+
         // Watched applications have a change from its publish on, so they are monitored across attempts.
         let is_continuous =
             observed.is_watch() && !observed.watched().is_empty() && self.own.failed_at == before.failed_at;
@@ -207,13 +212,16 @@ impl Pass<'_> {
                 }
             }
         }
+
         if !is_new_attempt {
             return None;
         }
+
         let restarts = self.members.iter().flat_map(|member| &member.status.restart);
         self.own
             .fetched
             .retain(|uid| restarts.clone().any(|restart| restart.exposed.contains(uid)));
+
         let since = since?;
         let was_running = |index: u64| {
             before
@@ -232,6 +240,7 @@ impl Pass<'_> {
             self.own.untested = false;
             self.own.outage = None;
         }
+
         self.own.latest = observed.running().map(|change| saturating_i64(change.index)).collect();
         observed
             .running()

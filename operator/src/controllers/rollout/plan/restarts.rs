@@ -63,6 +63,7 @@ pub(super) fn plan(
     let offer = member.status.restart.as_mut().and_then(|status| status.offer.take());
     let values = member.values.as_ref()?;
     let workload = member.workload.as_ref().ok()?;
+
     let status = stored_or_new_status(&mut member.status.restart, workload, values);
     let offer = offer.filter(|_| status.canary_values == values.canary);
     evidence::track(observed, own, workload, values, status, now);
@@ -75,6 +76,7 @@ pub(super) fn plan(
         now,
     };
     restarts.forget_finished();
+
     let Some(since) = values.available_since.filter(|since| !restarts.awaits_reports(*since)) else {
         restarts.expect_values();
         if values.available_since.is_some() {
@@ -82,6 +84,7 @@ pub(super) fn plan(
         }
         return None;
     };
+
     restarts.follow_values(since);
     restarts.follow_canary_values(since);
     restarts.follow_repairs();
@@ -90,11 +93,13 @@ pub(super) fn plan(
         .then(|| restarts.fill(member.quota, offer))
         .flatten();
     restarts.bypass_refusals(member.status.denial.is_some());
+
     let steps = restarts.steps();
     // A denied step is retried, and the denial stays in the status until no step is left.
     if steps.is_empty() {
         member.status.denial = restarts.find_shortage();
     }
+
     let is_busy =
         matches!(shortfall, Some(Shortfall::Waiting(_))) || !status.evicting.is_empty() || !status.outdated.is_empty();
     if is_busy && member.status.denial.is_none() {
@@ -118,6 +123,7 @@ fn stored_or_new_status<'s>(
         good_annotation: workload.restart_annotation.clone(),
         ..RestartStatus::default()
     });
+
     // Values have another ID once the pods use other files. That takes a new template, which replaces the pods, unless the
     // status is from a release that always counted all files.
     if status.files != values.files {
@@ -128,6 +134,7 @@ fn stored_or_new_status<'s>(
         }
         status.files.clone_from(&values.files);
     }
+
     // Such a deploy restarts nothing, but must not cancel a restart for other values either.
     let is_owed = status.deployed.as_deref() == Some(RESTART_OWED);
     if status.deployed != values.deployed && !is_owed {
@@ -135,12 +142,14 @@ fn stored_or_new_status<'s>(
         status.spared = None;
     }
     status.deployed.clone_from(&values.deployed);
+
     if values.is_newly_held {
         status.values.clone_from(&values.initial);
         status.canary_values = None;
         status.exposed.clear();
         status.spared = None;
     }
+
     if status.values == values.all {
         status.startup_values.clone_from(&values.startup);
     }

@@ -93,6 +93,7 @@ pub(super) fn record_fetches(
                 unfetched.push(format!("pod {}", pod.name));
             }
         }
+
         let selected = member
             .pods()
             .iter()
@@ -103,6 +104,7 @@ pub(super) fn record_fetches(
             unfetched.push("a pod that is not running yet".to_owned());
         }
     }
+
     let stage = observed
         .position()
         .and_then(|position| observed.plan.reader_stage(position));
@@ -121,6 +123,7 @@ pub(super) fn record_fetches(
             unfetched.push(name);
         }
     }
+
     unfetched
 }
 

@@ -31,6 +31,7 @@ pub(super) fn judge(
             .any(|change| change.revision == revision && !change.failed)
     };
     status.symptoms.take_if(|symptoms| !is_open(symptoms.revision));
+
     let tested: Vec<_> = observed
         .tested()
         .filter(|change| unused::may_reach(own, change, &member.name))
@@ -44,6 +45,7 @@ pub(super) fn judge(
     if member.exposure() == Exposure::None || are_of_other_change {
         return None;
     }
+
     let workload = member.workload.as_ref().ok()?;
     let revision = *tested.iter().max()?;
     // A newer change may be the fix.
@@ -55,6 +57,7 @@ pub(super) fn judge(
         revision,
         ..Symptoms::default()
     });
+
     let pods: Vec<_> = workload
         .active_pods()
         .filter(|pod| member.has_change(pod) && !pod.is_in(&own.excluded))
@@ -70,6 +73,7 @@ pub(super) fn judge(
     } = symptoms;
     let has_earlier = unready_seconds > 0 || exits > 0;
     status.symptoms = (has_earlier || unwell.is_some()).then_some(symptoms);
+
     let deadline = deadline::of(member);
     match unwell {
         Some(pod) if pod_has_exited && exits + 1 >= MAX_EXITS => Some((

@@ -28,6 +28,7 @@ impl Pass<'_> {
             .running()
             .filter(|change| !self.members.iter().any(|member| has_tested(change, member)))
             .collect();
+
         for member in self
             .members
             .iter_mut()
@@ -43,6 +44,7 @@ impl Pass<'_> {
                 member.status.untested = None;
                 continue;
             };
+
             member
                 .status
                 .untested
@@ -51,6 +53,7 @@ impl Pass<'_> {
                 template: workload.template_digest.clone(),
                 undos: Vec::new(),
             });
+
             for change in changes
                 .iter()
                 .filter(|change| unused::may_reach(&self.own, change, &member.name))
@@ -81,11 +84,13 @@ impl Pass<'_> {
                 member.status.untested = None;
                 continue;
             }
+
             self.actions.requeue_within(if workload.desired > 0 {
                 SOAK_POLL_INTERVAL
             } else {
                 STALLED_POLL_INTERVAL
             });
+
             let deadline = to_duration(deadline::of(member));
             let has_failed = |pod: &Pod| {
                 pod.state == PodState::Crashing
@@ -98,11 +103,14 @@ impl Pass<'_> {
             else {
                 continue;
             };
+
             let cause = format!(
                 "{} failed when it first ran an untested change: {}",
                 member.name,
                 describe_pod(failing)
             );
+
+            // If the pod template has changed since, the failure may be its fault.
             let is_blamed = member
                 .status
                 .untested

@@ -101,6 +101,7 @@ pub(super) fn identify(
         maps,
         source,
     };
+
     let is_mounted = maps.iter().any(|map| workload.mounted.contains(map.name));
     let reloads = workload.reloads && is_mounted;
     // The kubelet updates a shared directory in every pod, so a change of it cannot have a canary.
@@ -111,6 +112,7 @@ pub(super) fn identify(
                 .any(|map| workload.mounted.contains(map.name)));
     let for_all = if is_whole { position } else { observed.bake() };
     let all = views.at(for_all);
+
     // A canary would cost the only pod a restart that the change does not need.
     let spares_only_pod = reloads && workload.desired <= 1 && views.startup_at(position) == views.startup_at(for_all);
     let canary = Some(views.at(position)).filter(|canary| *canary != all && !spares_only_pod);
@@ -120,6 +122,7 @@ pub(super) fn identify(
         (Some(_), Some(_)) => Exposure::Selected,
         (Some(_) | None, _) => Exposure::None,
     };
+
     let copied: Vec<_> = views
         .changed_at(position)
         .filter(|_| source == Source::Copies && canary.is_some())
@@ -130,12 +133,14 @@ pub(super) fn identify(
         .filter_map(|map| map.written_at)
         .max()
         .filter(|_| copied.is_empty());
+
     let visible: Vec<_> = maps
         .iter()
         .filter_map(|map| workload.visible_keys.get_key_value(map.name))
         .collect();
     let deploys: Vec<_> = maps.iter().flat_map(|map| &map.projection.applied_deploy).collect();
     let shares_canary = source == Source::Shared && canary.is_some();
+
     Values {
         deployed: (!deploys.is_empty()).then(|| to_id(&deploys)),
         after_deploy: views

@@ -93,9 +93,11 @@ impl Deploys {
                 )));
                 self.block = None;
             }
+
             Event::RestartBegun(now) => self.restarting_since = Some(now),
             Event::LetThrough(deploy) if self.undoes_restart(&deploy) => self.apply(deploy, Pods::Restart),
             Event::LetThrough(deploy) | Event::Finished(deploy) => self.apply(deploy, Pods::Keep),
+
             Event::ContentChanged => self.settle(),
             Event::Projected { map, permanent } => {
                 self.content = self.known.add(content_of(map));
@@ -112,6 +114,7 @@ impl Deploys {
                     self.content = self.merge_unrecorded(files);
                 }
             }
+
             Event::OldPodsSeen(templates) => {
                 if let Some(pending) = &mut self.pending {
                     pending.templates = templates;
@@ -124,6 +127,7 @@ impl Deploys {
             }
             Event::TemplateRolledBack(now) => self.try_again(now),
             Event::CombinationSeen(combination, now) => self.follow_combination(combination, now),
+
             Event::BlockSeen(cause, now) => {
                 let since = self.block.as_ref().map_or(now, |block| block.since);
                 self.block = cause.map(|cause| Block { since, cause });
@@ -133,6 +137,7 @@ impl Deploys {
                 self.block = None;
             }
             Event::PodsRestarted => self.restarting_since = None,
+
             Event::Staged(temporary) => self.stage(temporary),
             Event::ViewsSeen {
                 for_all,
@@ -148,6 +153,7 @@ impl Deploys {
             Event::RolloutReported(progress) => self.follow_rollout(progress),
             // The content has a baking deploy until the rollout has taken it back.
             Event::Withdrawn => drop(self.staged.take_if(|staged| !staged.is_baking())),
+
             Event::Recorded => {
                 self.unrecorded.clear();
                 self.obstacle = None;

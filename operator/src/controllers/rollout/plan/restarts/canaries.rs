@@ -102,6 +102,7 @@ impl Restarts<'_> {
     fn find_obstacle(&self, canaries: &[&Pod], others: &[&Pod]) -> Option<Shortfall> {
         let status = &*self.status;
         let is_urgent = self.observed.is_urgent();
+
         // With copies, a pod's spec tells at once that it is no canary.
         let may_become_canary = |pod: &&&Pod| {
             self.values.source != Source::Copies
@@ -113,6 +114,7 @@ impl Restarts<'_> {
         if let Some(pod) = others.iter().find(may_become_canary).or(unready) {
             return Some(Shortfall::Waiting(describe_pod(pod)));
         }
+
         if let Some(stranded) = self
             .workload
             .undeleted_pods()
@@ -120,6 +122,7 @@ impl Restarts<'_> {
         {
             return Some(Shortfall::Waiting(format!("pod {} is on a lost node", stranded.name)));
         }
+
         let stops_restart =
             |pod: &Pod| is_stuck(pod, self.workload, self.now) && pod.restart_annotation == status.annotation;
         let is_rolling = status.annotation.is_some() && !self.workload.active_pods().any(stops_restart);
@@ -137,6 +140,7 @@ impl Restarts<'_> {
             let blocker = self.workload.update_blocker.filter(|_| is_rolling);
             return Some(replacing(self.workload.create_error.as_deref().or(blocker)));
         }
+
         if self.values.source == Source::Copies {
             let waited = parse_time(status.tried_at.as_ref()).map(|at| self.now.duration_since(at));
             let delay = RETRY_DELAY * (1 << (status.tries - 1).clamp(0, 5));
@@ -150,6 +154,7 @@ impl Restarts<'_> {
             return must_wait
                 .then(|| Shortfall::Blocked(format!("{ADMISSION_MISSED}. The stage tries again by itself")));
         }
+
         (status.tries >= MAX_TRIES).then(|| {
             Shortfall::Blocked(format!(
                 "{MAX_TRIES} replacement pods in a row have started without the change. {UNKNOWN_POD_HINT}. Delete a \
@@ -212,6 +217,8 @@ impl Restarts<'_> {
             .as_ref()
             .and_then(|offer| parse_time(Some(&offer.expires_at)))
             .map(|end| end.duration_since(self.now));
+
+        // A `StatefulSet` recreates a pod under the same name, so the offer can be limited to the evicted ones.
         let mut pod_names = Vec::new();
         if self.name.kind == WorkloadKind::StatefulSet
             && self.status.annotation.is_none()
@@ -229,6 +236,7 @@ impl Restarts<'_> {
                 return None;
             }
         }
+
         // Admission comes before a quota, so each refused creation takes a place. No more pods arrive than are missing.
         let missing = self
             .workload
@@ -241,6 +249,7 @@ impl Restarts<'_> {
         } else {
             i32::try_from(open).unwrap_or(i32::MAX)
         };
+
         let had_all_places = offer.iter().any(|offer| offer.pods == PLACES_UNDER_QUOTA);
         // If more can arrive, a new offer frees the places instead.
         let renewal = if is_refused && places != PLACES_UNDER_QUOTA {
@@ -251,6 +260,7 @@ impl Restarts<'_> {
         if remaining > Some(renewal) && had_all_places == (places == PLACES_UNDER_QUOTA) {
             return offer;
         }
+
         Some(CanaryOffer {
             config_maps: self.values.copied.clone(),
             pods: places,

@@ -89,6 +89,7 @@ impl Restarts<'_> {
             let is_left_over = is_stalled && !pod.is_lost && pod.restart_annotation != self.status.annotation;
             pod.is_in(&self.status.outdated) || (is_left_over && self.is_recreated(pod))
         };
+
         // A `StatefulSet` rolls no further while a pod is unready, even if new values would cure that pod.
         let holds_up = |pod: &Pod| {
             let is_unwell = is_failing(pod, self.now)
@@ -104,6 +105,7 @@ impl Restarts<'_> {
                 && needs_eviction
                 && self.find_stuck_pod().is_none()
         };
+
         let needs_readiness = workload.active_pods().any(is_outdated);
         let is_starting = |pod: &Pod| match pod.state {
             PodState::Waiting | PodState::Starting => self.is_recent(pod.created_at),
@@ -117,6 +119,8 @@ impl Restarts<'_> {
         }
         let mut spare = (present + workload.replicas().div_ceil(EVICTION_DIVISOR)).saturating_sub(workload.replicas());
         spare = spare.min(max_serving);
+
+        // Unready pods go first, and then those with the highest ordinals.
         let mut due: Vec<_> = workload
             .undeleted_pods()
             .filter(|pod| {
@@ -124,6 +128,7 @@ impl Restarts<'_> {
             })
             .collect();
         due.sort_by_key(|pod| (pod.is_ready, Reverse(pod.ordinal())));
+
         let mut evicted = Vec::new();
         for pod in due {
             if !is_serving(pod) || spare > 0 {
