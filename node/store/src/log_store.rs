@@ -117,6 +117,7 @@ impl LogStore {
             fault,
             lock,
         } = args;
+
         let (database, database_options) = database::open(dir, options, cache)?;
         let database = Arc::new(database);
         let recovered = database::read_bounds_and_metadata(&database)?;
@@ -124,10 +125,12 @@ impl LogStore {
         if let Some(complaint) = floor.get().describe_shortfall(last.as_ref(), vote.as_ref()) {
             return Err(OpenLogError::BehindFloor { complaint });
         }
+
         let tail = TailCache::new(&recovered, options.tail_cache_bytes, Arc::clone(&counters));
         let tail = Arc::new(RwLock::new(tail));
         let (queue, receiver) = crossbeam_channel::unbounded();
         let committed = Arc::new(RwLock::new(recovered.committed));
+
         let flusher = Flusher {
             database: Arc::clone(&database),
             queue: receiver,
@@ -147,6 +150,7 @@ impl LogStore {
             .name("log-flusher".to_owned())
             .spawn(move || flusher.run())
             .map_err(OpenLogError::Thread)?;
+
         let store = Self {
             inner: Arc::new(Inner {
                 database: Arc::clone(&database),

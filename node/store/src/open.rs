@@ -126,9 +126,11 @@ fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Res
     for dir in [&log_dir, &state_dir, &snapshots_dir] {
         create_dir(dir)?;
     }
+
     let counters = Arc::new(Counters::default());
     let fault = FaultHandle::new();
     let cache = Cache::new_lru_cache(options.block_cache_bytes);
+
     let log_args = LogOpenArgs {
         dir: &log_dir,
         options,
@@ -138,6 +140,7 @@ fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Res
         lock: Arc::clone(&lock),
     };
     let log = LogStore::open(log_args, floor)?;
+
     let (visible, snapshot) = open_state(&state_dir, &snapshots_dir, options, &cache).map_err(OpenError::State)?;
     let state_args = StateOpenArgs {
         state_dir,
@@ -149,8 +152,10 @@ fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Res
         lock,
     };
     let state = SharedState::new(state_args, visible, snapshot);
+
     align_state_and_log(&state, &log)?;
     estimate_log_bytes(&counters, &log);
+
     let store_stats = StoreStats {
         counters,
         log: log.database,

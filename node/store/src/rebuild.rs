@@ -138,6 +138,7 @@ pub async fn rebuild(
     if let Some(snapshot) = snapshot {
         install_snapshot(&store.stats.state, &snapshot.manifest().meta, snapshot)?;
     }
+
     let first = snapshot.map_or(0, |snapshot| index_or_zero(snapshot.manifest().meta.last_log_id));
     let mut replay = LogReplayer::new(&store.stats.state);
     for entry in entries {
@@ -148,6 +149,7 @@ pub async fn rebuild(
         replay.apply(entry)?;
     }
     let last_kept = replay.finish()?;
+
     let kept_index = index_or_zero(last_kept);
     if let Some(wanted) = new_cluster.keep_until.filter(|wanted| *wanted != kept_index) {
         return Err(RebuildError::OutOfReach {
@@ -156,16 +158,20 @@ pub async fn rebuild(
             last: kept_index,
         });
     }
+
     let lost = store.reader.cluster();
     let lost = lost.ok_or_else(|| RebuildError::Refused("it was never initialised".to_owned()))?;
     let withdrawn_standby = list_standby(&store).map_err(|error| RebuildError::Refused(error.to_string()))?;
+
     let recovery_id = apply_recovery_entry(&store, last_kept, new_cluster)?;
     let is_review_off = store.reader.cluster().is_some_and(|new| new.identity.owner.is_some());
     build(&store.stats.state)?;
+
     let node_id = store.identity.get().node_id;
     let vote = Vote::new(recovery_id.leader_id.term, node_id);
     store.log.save_vote(&vote).await.map_err(RebuildError::Log)?;
     store.log.close().await.map_err(RebuildError::Log)?;
+
     Ok(RebuildSummary {
         node_id,
         kept_index,
@@ -228,6 +234,7 @@ fn apply_recovery_entry(
         },
         index: Recovery::first_index(kept_index, new_cluster.time),
     };
+
     let proposal = Proposal {
         proposed_at: new_cluster.time,
         trace_id: None,
@@ -241,11 +248,13 @@ fn apply_recovery_entry(
             declared_access: new_cluster.declared_access.clone(),
         }),
     };
+
     let member = Member {
         address: new_cluster.address.clone(),
     };
     let membership = Membership::new(vec![[node_id].into()], BTreeMap::from([(node_id, member)]))
         .map_err(|error| RebuildError::Refused(error.to_string()))?;
+
     let entry = Entry {
         log_id: recovery_id,
         payload: EntryPayload::Normal(EncodedProposal::encode(&proposal)),

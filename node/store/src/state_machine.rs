@@ -111,6 +111,7 @@ impl ApplyBatch {
         if self.results.is_empty() {
             self.started = Instant::now();
         }
+
         let mut row_hash = RowHash::default();
         let result = match entry.payload {
             EntryPayload::Blank => None,
@@ -119,6 +120,7 @@ impl ApplyBatch {
                     index: position.index,
                     source,
                 })?;
+
                 let started = Instant::now();
                 let transition = apply(&self.view, position, &proposal)?;
                 observer.notify(ApplyEvent::Decided {
@@ -127,6 +129,7 @@ impl ApplyBatch {
                     applied: &transition,
                     started,
                 });
+
                 if let Command::CompareReplicas(mut comparison) = proposal.command {
                     self.applied.kept = std::mem::take(&mut comparison.kept);
                     if self.is_recovery {
@@ -137,6 +140,7 @@ impl ApplyBatch {
                             .compare_and_checkpoint(position.index, comparison)?;
                     }
                 }
+
                 row_hash = self.view.stage(transition.changes)?;
                 Some(transition.result) as Option<ProposalResult>
             }
@@ -145,6 +149,7 @@ impl ApplyBatch {
                 None
             }
         };
+
         self.applied.replica_hash.add_entry(position.index, row_hash);
         self.applied.last_applied = Some(entry.log_id);
         self.results.push((

@@ -199,17 +199,20 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                 let good = good
                     .filter(|version| !gate.is_secret(version))
                     .and_then(|version| version.value);
+
                 for failure in outcomes.failures() {
                     let mut unsettled = stack.iter().flat_map(|stack| &stack.unsettled);
                     if unsettled.any(|(layer, listed)| layer.original == failure.version && listed.change.has_failed())
                     {
                         continue;
                     }
+
                     // A version stays a secret after its schema has stopped marking the key.
                     let failed = self.gate.view.version(provider, key, failure.version)?;
                     if !is_stored && self.gate.has_secrets(&failed) {
                         continue;
                     }
+
                     let is_same =
                         value.map(ConfigValue::digest) == failure.digest && failure.digest != last_good.digest;
                     let edits = self.history.failed_edits(provider, key, failure)?;
@@ -221,10 +224,13 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                     repeated.push((provider.clone(), failure.clone(), remains));
                 }
             }
+
+            // A deletion, or a provider that has the key, ends the search.
             if value.is_none() || self.gate.view.live_head(provider, key)?.is_some() {
                 break;
             }
         }
+
         Ok(repeated)
     }
 

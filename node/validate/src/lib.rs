@@ -249,6 +249,7 @@ impl Validator {
                 rollback.verdict = self.validate_write(view, &rollback.namespace, &edit, Some(&rollback.actor))?;
             }
             Command::DescribeEntry(describe) => describe.verdict = self.validate_metadata(view, describe)?,
+
             Command::OpenRequest(open) => {
                 open.verdict = self.validate_submission(view, &open.namespace, &open.spec, Some(&open.actor))?;
                 for (key, value) in open.spec.values_mut() {
@@ -275,12 +276,14 @@ impl Validator {
             Command::VerifyPullRequests(verify) => {
                 verify.verdict = self.validate_request(view, &verify.request_id, None)?;
             }
+
             Command::UndoRequest(undo) => {
                 undo.verdict = self.validate_undo(view, &undo.request_id, http_reviewer(&undo.review))?;
             }
             Command::UndoRollout(undo) => undo.verdict = self.validate_undo(view, &undo.request_id, None)?,
             Command::PublishDeploy(deploy) => deploy.verdict = self.validate_deploy(view, deploy)?,
             Command::UndoWrite(undo) => undo.verdict = self.validate_undo_of_write(view, undo)?,
+
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
                 self.check_schema(view, command)?;
                 if let Command::DeclareNamespace(DeclareNamespace { path, settings, .. })
@@ -290,6 +293,8 @@ impl Validator {
                     self.check_secret_exposure(view, command, path, &settings.governance)?;
                 }
             }
+
+            // These commands are proposed as they are.
             Command::InitialiseCluster(_)
             | Command::RegisterStampKey(_)
             | Command::RetireStampKey(_)
@@ -326,6 +331,7 @@ impl Validator {
             #[cfg(feature = "next-version")]
             Command::NextPutEntry(_) => {}
         }
+
         Ok(())
     }
 

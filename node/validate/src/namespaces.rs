@@ -182,6 +182,7 @@ impl Validator {
         let Some(parent) = ancestors.first().filter(|nearest| nearest.path != *path) else {
             return Ok(());
         };
+
         // Offline, the check of each view reports such secrets. Looking here would read all siblings of each new namespace.
         if self.host.is_offline()
             || !governance.inherit
@@ -190,6 +191,7 @@ impl Validator {
         {
             return Ok(());
         }
+
         let (layers, mut exposed) = (inheritance_layers(view.namespaces(), &parent.path), Vec::new());
         for owner in &layers {
             let marked = self.marked_keys_in(view, owner)?;
@@ -200,6 +202,8 @@ impl Validator {
             let keys = plain_secrets::find_unprotected(view, &layers, owner, |key| Some(marked.key_rules(key)))?;
             exposed.extend(keys.into_iter().map(|key| (owner, key)));
         }
+
+        // A command that the state machine would not apply anyway keeps its own outcome.
         if let Some((owner, key)) = exposed.first()
             && let Ok(Outcome::NamespaceDeclared { .. }) = self.dry_run(view, command.clone())?
         {

@@ -107,6 +107,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         let effect = self.effect;
         let may_end = self.changes_that_may_end()?;
         let withheld = Withheld::by(effect.lineage().iter().rev());
+
         // A namespace's `ConfigMap`s follow its own rollout, even if its HTTP readers follow the rollout of an
         // ancestor.
         let own = iter_lineage(effect.lineage())
@@ -118,6 +119,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         if may_end.is_empty() && ledgers.is_empty() {
             return Ok(None);
         }
+
         if compares_with_last_good && effect.keys().any(|key| self.edit.writes(key.key())) {
             self.beyond_last_good = [withheld.changes(), may_end.as_slice()].concat();
         }
@@ -132,6 +134,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         } else {
             published
         };
+
         for (owner, rollout) in ledgers {
             // A descendant's rollout validates an inherited change when it starts to roll it out. A change that has
             // failed in a descendant is no reason to refuse an ancestor's edit.
@@ -153,6 +156,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
                 Delivery::Ordinary | Delivery::Urgent | Delivery::Activation | Delivery::Ending(_) => found,
             };
         }
+
         if found.is_empty() {
             self.check_deploy(&may_end)?;
         }

@@ -154,22 +154,26 @@ impl Validator {
         if retried.is_empty() || rollout.scope == RolloutScope::Watch || !state.has(Feature::LastingFailures)? {
             return Ok(None);
         }
+
         for change in retried {
             if let Some(refusal) = refuse_partial_handover(state, change)? {
                 Err(refusal)?;
             }
         }
+
         let served = rollout.after_starting(batch).served();
         let withheld: Vec<_> = rollout
             .entries()
             .filter(|change| !served.contains(&change.index))
             .collect();
+
         let mut views = ServedViews::new(self, state);
         for namespace in governed_namespaces(state, path)? {
             let schemas = &self.active_schemas(state, &namespace)?.schema_set;
             if schemas.is_empty() {
                 continue;
             }
+
             let layers = inheritance_layers(state.namespaces(), &namespace);
             let before = [withheld.as_slice(), started.as_slice()].concat();
             let mut found = views.added_violations(schemas, &layers, &before, &withheld)?;
@@ -195,12 +199,14 @@ impl Validator {
         if next.scope == RolloutScope::Watch {
             return Ok(None);
         }
+
         let mut views = ServedViews::new(self, state);
         for namespace in governed_namespaces(state, path)? {
             let schemas = &self.active_schemas(state, &namespace)?.schema_set;
             if schemas.is_property_only() {
                 continue;
             }
+
             let layers = inheritance_layers(state.namespaces(), &namespace);
             let providers: Vec<_> = layers.iter().collect();
             let temporary = views.temporary_changes(&providers)?;
@@ -210,11 +216,13 @@ impl Validator {
                 unsettled.change.is_running() && next.entries().all(|own| own.index != unsettled.change.index)
             });
             let may_end: Vec<_> = temporary.iter().chain(may_fail).collect();
+
             let deciding = if schemas.has_independent_keys() {
                 DecidingKeys::Only(views.staged_keys(next, &providers, &temporary)?)
             } else {
                 DecidingKeys::All
             };
+
             let mut violations_without = |omitted: &[&HeldChange], ended: &[&HeldChange]| {
                 let view_without = |omitted| View {
                     providers: providers.clone(),
@@ -228,11 +236,13 @@ impl Validator {
                 };
                 views.new_violations(schemas, &comparison)
             };
+
             // A violation of the permanent values is older than their schema, and stays in effect.
             let known = violations_without(
                 &[],
                 &temporary.iter().map(|unsettled| &unsettled.change).collect::<Vec<_>>(),
             )?;
+
             let next_views = next.views();
             for ended in std::iter::once(Vec::new()).chain(deciding.combinations(&may_end)) {
                 let ended_changes: Vec<_> = ended.iter().map(|unsettled| &unsettled.change).collect();
@@ -241,6 +251,7 @@ impl Validator {
                     remove_known(&mut found, &known);
                     self.mask_violations(state, &layers, schemas, &mut found)?;
                     let Some(first) = found.first() else { continue };
+
                     let withheld = omitted.iter().filter(|change| change.keys().next().is_some());
                     let withheld = withheld.map(|change| Unsettled::in_rollout(path, change).to_string());
                     let others: Vec<_> = withheld

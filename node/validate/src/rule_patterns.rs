@@ -104,29 +104,34 @@ impl Validator {
             return Ok(None);
         }
         self.defer_if(true)?;
+
         let new_values: BTreeMap<_, _> = edit.new_values().collect();
         let patterns = effect.rule_patterns().into_iter();
         let mut unmatched: Vec<_> = patterns.map(|it| (it, Spellings::of_pattern(it))).collect();
         let (mut matched, mut seen) = (BTreeSet::new(), BTreeSet::new());
         let mut history = History::new(state);
+
         for change in effect.replacements() {
             let (key, sides) = (change.key(), [change.before(), change.after()]);
             let [old_source, new_source] = sides.map(|side| side.map(|origin| &origin.namespace));
             if !seen.insert((key, old_source, new_source)) {
                 continue;
             }
+
             let new = match change.after() {
                 Some(origin) if origin.is_new() => new_values.get(key).copied().cloned(),
                 Some(origin) => history.value(&origin.namespace, key, origin.version)?,
                 None => None,
             };
             let new = self.structured_value(new_source, key, new);
+
             // An override pins every setting that it has, and `final` locks every one, even where the value stays.
             let all = old_source != new_source || effect.is_governance();
             let old_values = match intent.bases.iter().find(|(listed, _)| *listed == key) {
                 Some((_, base)) if old_source == new_source => vec![Some(base.clone())],
                 Some(_) | None => replaced_values(&mut history, key, change.before(), intent)?,
             };
+
             for old in old_values {
                 check_deadline(started)?;
                 let old = self.structured_value(old_source, key, old);
@@ -134,6 +139,7 @@ impl Validator {
                 let names = large_work::run_on(values.into_iter().flatten(), || {
                     changed_property_names(key, values, all, namespaces())
                 });
+
                 // If the names are unknown, every rule applies.
                 let Some(names) = names else {
                     matched.extend(unmatched.drain(..).map(|(text, _)| text.to_owned()));
@@ -147,6 +153,7 @@ impl Validator {
                 }
             }
         }
+
         Ok(Some(matched))
     }
 

@@ -75,9 +75,11 @@ impl Validator {
         if effect.merged_keys().is_empty() {
             return Ok(merged);
         }
+
         let (namespace, new_values) = (effect.own_view().path(), edit.new_values().collect::<BTreeMap<_, _>>());
         let mut history = History::new(state);
         for key in effect.merged_keys() {
+            // The new value is compared with both the live and the last good one.
             let live = state.live_head(namespace, key)?.map_or(0, |live| live.number);
             let good = last_good_layer(state, &mut history, namespace, key)?.number;
             let mut differences = Vec::new();
@@ -90,6 +92,8 @@ impl Validator {
                     ChangedProperties::between(key, old, new)
                 }));
             }
+
+            // Only a descendant that gets the key from below the edited namespace, before and after, has an override.
             for view in effect.descendants() {
                 let unchanged = view.key(key).filter(|it| !it.changes_origin());
                 let Some(origin) = unchanged
@@ -99,6 +103,7 @@ impl Validator {
                     continue;
                 };
                 check_deadline(started)?;
+
                 let overriding = state
                     .version(&origin.namespace, key, origin.version)?
                     .and_then(|it| it.value);
@@ -113,6 +118,7 @@ impl Validator {
                 }
             }
         }
+
         Ok(merged)
     }
 

@@ -48,11 +48,14 @@ impl Validator {
         if descendants.len() > MAX_DESCENDANTS {
             Err(effect::too_many_descendants(namespace))?;
         }
+
         let active = self.active_schemas(state, namespace)?;
         let mut verdict = Verdict {
             namespaces: active.revisions.clone(),
             ..Verdict::default()
         };
+
+        // A simple edit needs no effect: either no schema applies, or its value is valid whatever it replaces.
         if let Edit::Values(values) = edit
             && !self.depends_on_descendants(state, namespace, edit, &descendants)?
             && !self.may_match_rules_inside(state, namespace, edit, &descendants)?
@@ -67,8 +70,10 @@ impl Validator {
                 return Ok(Some(verdict));
             }
         }
+
         let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
         self.defer_if(!is_small || descendants.len() > MAX_INLINE_DESCENDANTS)?;
+
         let lineage = lineage(state.namespaces(), namespace);
         let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
             Some(_) if is_effective => Effect::compute(state, &lineage, edit)?,
@@ -80,11 +85,13 @@ impl Validator {
             // treats a verdict without its schemas as outdated.
             return Ok(None);
         };
+
         let schemas = ViewSchemas::new(self, state, &effect)?;
         if let Edit::Values(values) = edit {
             let rules = schemas.key_rules(values.iter().map(|(key, _)| *key));
             set_key_rules(&mut verdict, rules.collect());
         }
+
         let started = Stopwatch::start();
         let mut finder = ViolationFinder::new(self, state, edit, purpose);
         if state.has(Feature::UnsettledChanges)? {
@@ -92,6 +99,7 @@ impl Validator {
         }
         let report = finder.run(&schemas, may_read)?;
         verdict.violations = report.violations;
+
         if is_effective {
             let overridden = self.overridden_descendants(state, &effect, edit, started)?;
             let patterns = self.patterns_matched_inside(state, &effect, edit, intent, started)?;
@@ -105,6 +113,7 @@ impl Validator {
                 approver_rules: patterns.is_some(),
                 rollouts,
             };
+
             verdict.views = Some(Box::new(ValidatedViews {
                 fingerprint: effect.fingerprint(state, &read_set)?,
                 read: read_set,
@@ -127,6 +136,7 @@ impl Validator {
                 verdict.content_revision = Some(state.content_revision(namespace)?);
             }
         }
+
         Ok(Some(verdict))
     }
 

@@ -66,9 +66,11 @@ impl<'a, V: Snapshot> ViewObject<'a, V> {
     }
 
     fn push_layer(&mut self, namespace: &NamespacePath) -> Result<(), ValidationError<V::Error>> {
+        // The final keys of a layer are loaded only once another layer is put on top of it.
         if let Some(top) = self.layers.last_mut().filter(|top| top.final_keys.is_none()) {
             top.final_keys = Some(self.state.final_keys(&top.namespace)?.into_iter().collect());
         }
+
         let limit = if self.validator.is_inline {
             MAX_INLINE_KEYS
         } else {
@@ -78,6 +80,8 @@ impl<'a, V: Snapshot> ViewObject<'a, V> {
         let more = self
             .state
             .visit_live_page(namespace, None, limit, |version| versions.push(version))?;
+
+        // A key that is final in an ancestor keeps the ancestor's value.
         for version in versions {
             let mut finals = self.layers.iter().filter_map(|layer| layer.final_keys.as_ref());
             if let Some(value) = &version.value
@@ -90,6 +94,7 @@ impl<'a, V: Snapshot> ViewObject<'a, V> {
                 replaced.push((version.key, previous));
             }
         }
+
         self.layers.push(Layer {
             namespace: namespace.clone(),
             replaced,

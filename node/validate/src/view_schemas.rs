@@ -45,9 +45,11 @@ impl<'e> ViewSchemas<'e> {
             set_by_view: Vec::new(),
             cross_key_owners: Vec::new(),
         };
+
         let mut compiled = Vec::<(Arc<CompiledSchema>, BindingVersion)>::new();
         let (mut by_binding, mut by_owner, mut by_members) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         let mut bystanders = Bystanders::default();
+
         for view in effect.views() {
             let mut members = Vec::new();
             let is_bystander = bystanders.includes(validator, state, effect, view)?;
@@ -59,6 +61,8 @@ impl<'e> ViewSchemas<'e> {
                     members.push(*index);
                     continue;
                 }
+
+                // Owners with the same binding share one compiled schema.
                 let index = match by_binding.entry((schema_binding(owner), owner.schema_bound_at)) {
                     Entry::Occupied(occupied) => *occupied.get(),
                     Entry::Vacant(vacant) => {
@@ -78,6 +82,8 @@ impl<'e> ViewSchemas<'e> {
                 by_owner.insert(&owner.path, index);
                 members.push(index);
             }
+
+            // Views with the same schemas and the same edited applications share one set.
             let applications = if members.is_empty() {
                 Vec::new()
             } else {
@@ -92,6 +98,7 @@ impl<'e> ViewSchemas<'e> {
             });
             schemas.set_by_view.push((view, set));
         }
+
         let unlisted = bystanders.cross_key_owners.into_iter();
         let unlisted = unlisted.filter(|owner| !by_owner.contains_key(owner));
         schemas.cross_key_owners.extend(unlisted);

@@ -107,10 +107,12 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
         // for descendants.
         let mut without_overrides = BTreeMap::<usize, Vec<Violation>>::new();
         let mut own = None::<Vec<Violation>>;
+
         for (view, schema_set, set) in schemas.views() {
             if own.is_some() {
                 check_deadline(started)?;
             }
+
             let is_shared = schema_set.is_property_only() && view.has_no_overrides();
             let mut violations = match without_overrides.get(&set).filter(|_| is_shared) {
                 Some(cached) => cached.clone(),
@@ -120,14 +122,18 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             if is_shared {
                 without_overrides.entry(set).or_insert_with(|| violations.clone());
             }
+
             if !violations.is_empty() {
                 let layers: Vec<_> = view.layers().map(|layer| layer.path.clone()).collect();
                 self.validator
                     .mask_violations(self.state, &layers, schema_set, &mut violations)?;
             }
+
             report.forbids_undo |= violations.iter().any(forbids_undo);
             // Deprecation forbids only writing a key in the edited namespace, not inheriting it.
             violations.retain(|it| it.keyword != DEPRECATED || (own.is_none() && self.is_written(view, it)));
+
+            // The first view is that of the edited namespace.
             let Some(own) = &own else {
                 own = Some(violations);
                 continue;
@@ -139,6 +145,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             if violations.is_empty() {
                 continue;
             }
+
             if may_read(view.path()) {
                 let named = violations.into_iter().map(|it| prefix_with_namespace(it, view.path()));
                 report.violations.extend(named);
@@ -147,6 +154,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             }
         }
         report.violations.extend(has_hidden.then(hidden_descendant_violation));
+
         // The namespace's own violations come first, and are already bounded.
         let own = own.unwrap_or_default();
         let has_capacity = own.len() < confman_core::schema::MAX_VIOLATIONS;
@@ -155,6 +163,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
         } else {
             own
         };
+
         report.forbids_undo |= self.findings.has_hidden_violation;
         report.rollouts = self.findings;
         Ok(report)
@@ -177,6 +186,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
         if schema_set.is_empty() {
             return Ok(Vec::new());
         }
+
         let (mut before, mut after, mut violations) = (Vec::new(), Vec::new(), Vec::new());
         for change in view.keys().filter(|key| key.changes_origin()) {
             let (key, (old, new)) = (change.key(), self.old_and_new_origins(change));
@@ -193,21 +203,27 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             after.push((key, new_value.map(|it| it.parsed)));
             before.push((key, self.load_value(key, old)?.map(|it| it.parsed)));
         }
+
         let relations = self.check_relations(view, schema_set)?;
         let last_good = self.last_good_values(view, schema_set)?;
         if before == after && relations.is_none() && last_good.is_empty() {
             return Ok(violations);
         }
+
         let keys: Vec<_> = before.iter().map(|(key, _)| *key).collect();
         let object_with = |values: &[(&ConfigKey, Option<ParsedValue>)]| {
             NamespaceDocument::default().with_parsed(values.iter().cloned())
         };
         let (only_before, only_after) = (object_with(&before), object_with(&after));
+
+        // Unsettled changes can turn this view into others, and those have been checked already.
         if let Some(mut found) = relations {
             found.extend(schema_set.transition_violations(&only_before, &only_after, keys));
             violations.extend(limit_violations(found));
             return Ok(violations);
         }
+
+        // A written key is unsettled, so the new values are compared with the last good ones.
         if !last_good.is_empty() {
             self.validator.pin_validators(&mut self.pinned, schema_set)?;
             let mut found = Vec::new();
@@ -221,6 +237,8 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             violations.extend(limit_violations(found));
             return Ok(violations);
         }
+
+        // Schemas about single keys need only the changed keys.
         if schema_set.is_property_only() {
             self.validator.pin_validators(&mut self.pinned, schema_set)?;
             violations.extend(
@@ -229,11 +247,14 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             );
             return Ok(violations);
         }
+
+        // Other schemas need the whole view. Its object is reused, so the edit is taken out again afterwards.
         let object = self.views.object.load(view.layers().map(|layer| &layer.path))?;
         let stored = after
             .into_iter()
             .map(|(key, parsed)| (key, object.replace(key, parsed)));
         let stored: Vec<_> = stored.collect();
+
         self.validator.pin_validators(&mut self.pinned, schema_set)?;
         self.validator.defer_if_slow(schema_set, object)?;
         // Most changes leave the view valid, and then the previous view need not be validated.
@@ -243,6 +264,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             self.validator
                 .new_violations(schema_set, &object.with_parsed(before), object, &keys)?
         });
+
         for (key, parsed) in stored {
             object.replace(key, parsed);
         }

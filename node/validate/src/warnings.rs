@@ -100,6 +100,7 @@ impl Validator {
             )?;
             warnings.extend(warning);
         }
+
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
                 let edit = request.to_value_edit();
@@ -124,6 +125,7 @@ impl Validator {
             }
             (Subject::Key(_) | Subject::Governance(_), _) => Ok(Vec::new()),
         };
+
         match advisory {
             Ok(advisory) => warnings.extend(advisory),
             Err(ValidationError::State(error)) => return Err(error),
@@ -153,6 +155,7 @@ impl Validator {
         let Some(effect) = Effect::compute(view, &lineage(view.namespaces(), namespace), edit)? else {
             return Ok(());
         };
+
         let verdict = verdict.get_or_insert_default();
         let gate = Gate::new(view, self);
         let mut baseline = Baseline::new(&gate, effect.own_view().path())?;
@@ -165,6 +168,7 @@ impl Validator {
             warnings.retain(|warning| written.contains(&warning.key));
         }
         verdict.warnings = Some(truncate_warnings(warnings));
+
         // Record what the warnings depend on: a new key was compared with the other keys' names, an existing one with
         // its live value.
         for (key, _) in edit.new_values() {
@@ -189,15 +193,18 @@ impl Validator {
         let (Edit::Values(values), namespace) = (edit, effect.own_view().path()) else {
             return Ok(Vec::new());
         };
+
         let gate = baseline.gate;
         let view = gate.view;
         let active = self.active_schemas(view, namespace).ok();
         let (mut warnings, mut puts, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+
         for &(key, value) in values {
             if self.is_last_good_value(baseline, namespace, key, value)? {
                 deleted.extend(value.is_none().then_some(key));
                 continue;
             }
+
             let stored = |origin: Option<&Origin>| match origin {
                 Some(origin) => view.version(&origin.namespace, key, origin.version),
                 None => Ok(None),
@@ -213,6 +220,8 @@ impl Validator {
             let old = before
                 .as_ref()
                 .and_then(|it| ComparedValue::from_version(it, namespace));
+
+            // A deletion can reveal an inherited value of another type.
             let Some(value) = value else {
                 let after = stored(change.and_then(KeyEffect::after))?;
                 let is_hidden = is_secret || gate.has_secrets(&after);
@@ -221,12 +230,14 @@ impl Validator {
                 deleted.push(key);
                 continue;
             };
+
             let rules = active.as_ref().map(|found| found.schema_set.key_rules(key.as_str()));
             let put = WrittenValue {
                 key,
                 value: self.host.decrypt_or_original(namespace, key, value),
                 is_hidden: value.protection().is_some() || rules.is_none_or(|rules| rules.is_masked()),
             };
+
             if let Some(old) = old {
                 if old.origin.is_none()
                     && has_same_content(&self.host.decrypt_or_original(namespace, key, old.value), &put.value)
@@ -239,6 +250,7 @@ impl Validator {
                 };
                 warnings.extend(type_change_warning(key, old, new, is_secret || put.is_hidden));
             }
+
             let schemas = active.as_ref().map(|found| &found.schema_set);
             let is_hidden = is_secret || put.is_hidden;
             let mut invalid = syntax::invalid_syntax_warning(&put, schemas, checks_portability, is_hidden);
@@ -252,6 +264,7 @@ impl Validator {
             warnings.extend(invalid);
             puts.push(put);
         }
+
         warnings.extend(rendering::render_warnings(view, effect, &puts, &deleted, may_read)?);
         Ok(warnings)
     }

@@ -56,11 +56,13 @@ impl RaftMetrics {
                 "Consistency checks in which this node, as leader, found divergence and no quorum agreed on a state.",
             ),
             term: builder.gauge("raft_term", "Current term."),
+
             last_log_index: builder.gauge("raft_last_log_index", "Last entry in the log."),
             committed_index: builder.gauge("raft_committed_index", "Last entry known to be committed."),
             applied_index: builder.gauge("raft_applied_index", "Last applied entry."),
             snapshot_index: builder.gauge("raft_snapshot_index", "Last entry in the snapshot."),
             purged_index: builder.gauge("raft_purged_index", "Last entry purged from the log."),
+
             voters: builder.gauge("raft_voters", "Voting members."),
             learners: builder.gauge("raft_learners", "Non-voting members (learners)."),
             reachable_voters: builder.gauge(
@@ -79,6 +81,7 @@ impl RaftMetrics {
                 "raft_replication_lag_entries",
                 "On the leader: replication lag of the slowest member, in log entries. 0 elsewhere.",
             ),
+
             state_age: builder.duration_gauge(
                 "state_age",
                 "Staleness: time since this node was last known to be up to date. NaN until it hears from a leader.",

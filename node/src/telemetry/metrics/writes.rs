@@ -41,6 +41,7 @@ impl WriteMetrics {
         for cause in FAULT_CAUSES {
             faults.init([cause]);
         }
+
         Self {
             faults,
             proposals: builder.counter_vec(
@@ -53,6 +54,7 @@ impl WriteMetrics {
                 "rejection",
                 "Writes rejected by a rule, by reason.",
             ),
+
             propose_duration: builder.histogram_vec(
                 "propose_duration",
                 ["command"],
@@ -63,6 +65,7 @@ impl WriteMetrics {
                 "raft_commit_duration",
                 "On the leader: commit latency, from proposing an entry until apply begins.",
             ),
+
             apply_duration: builder.histogram_vec(
                 "apply_duration",
                 ["command"],
@@ -77,6 +80,7 @@ impl WriteMetrics {
                 "action",
                 "Audit events that this node has applied since it started.",
             ),
+
             in_flight: builder.gauge(
                 "writes_in_flight",
                 "Writes waiting to commit; at the limit new ones are rejected.",

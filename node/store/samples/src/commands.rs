@@ -33,11 +33,13 @@ pub fn commands() -> Vec<(&'static str, Command)> {
             cause,
         })
     };
+
     let mut conditional_put = put("/teams/payments", "MAX_RETRIES", "five");
     if let Command::PutEntry(put) = &mut conditional_put {
         put.expected = Precondition::Digest(digest(4));
         put.verdict = Some(verdict());
     }
+
     let mut delegating = initialise(true);
     if let Command::InitialiseCluster(initialise) = &mut delegating {
         initialise.delegations = delegations();
@@ -50,6 +52,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
             all_copies: false,
         });
     }
+
     let register = RegisterStampKey {
         key: signed(StampKeyStatement {
             cluster_id: cluster_id(),
@@ -64,6 +67,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         path: path("/teams/payments"),
         claim: claim(),
     };
+
     let mut commands = vec![
         ("initialise-cluster", initialise(true)),
         ("initialise-delegating", delegating),
@@ -89,6 +93,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         ("withdraw-object-deleted", withdraw(WithdrawCause::ObjectDeleted)),
         ("put-entry", conditional_put),
     ];
+
     commands.extend(key_commands());
     commands.extend(governance_commands());
     commands.extend(internal_commands());
@@ -151,6 +156,7 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
             changes: [8, 9].into(),
         }),
     };
+
     let undo = UndoWrite {
         namespace,
         key: key("limit"),
@@ -162,6 +168,7 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
     if let Some(workflow) = &mut undoing.settings.governance.workflow {
         workflow.auto_undo = Some(true);
     }
+
     let activate = confman_core::proposal::ActivateStandby {
         actor: promote.actor.clone(),
         request_id: confman_core::ids::RequestId::parse("pr-7").expect("an ID"),
@@ -170,6 +177,7 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
         comment: Some("payments time out".to_owned()),
         verdict: None,
     };
+
     let mut commands = sweep_commands(&promote.actor);
     commands.extend(deploy_commands(&undo));
     commands.extend([
@@ -217,8 +225,10 @@ fn sweep_commands(actor: &confman_core::principal::Actor) -> Vec<(&'static str, 
         SweepRows,
     };
     use confman_core::sweep::{ErasureTarget, RowId, Sweep};
+
     let namespace = confman_core::ids::NamespacePath::parse("/payments").expect("a path");
     let request_id = confman_core::ids::RequestId::parse("pr-7").expect("an ID");
+
     let version = ErasureTarget::Version {
         namespace: namespace.clone(),
         key: key("limit"),
@@ -234,6 +244,7 @@ fn sweep_commands(actor: &confman_core::principal::Actor) -> Vec<(&'static str, 
             },
         ],
     };
+
     let review = ReviewRequest {
         request_id: request_id.clone(),
         review: Review::Authenticated(AuthenticatedReview {
@@ -243,6 +254,7 @@ fn sweep_commands(actor: &confman_core::principal::Actor) -> Vec<(&'static str, 
         }),
         verdict: None,
     };
+
     let value = confman_core::value::ConfigValue::from_text("1").expect("a value");
     let envelope = value.with_envelope(vec![7; 29], "k2", confman_core::digest::Digest::ZERO);
     let row = RowId::Version(namespace.clone(), key("limit"), 3);
@@ -250,6 +262,7 @@ fn sweep_commands(actor: &confman_core::principal::Actor) -> Vec<(&'static str, 
         sweep: Sweep::Reencryption(namespace.clone()),
         rows: vec![(row, vec![(key("limit"), envelope.expect("an envelope"))])],
     };
+
     let (actor, sweep, is_approval) = (actor.clone(), Sweep::Erasure(request_id), true);
     vec![
         ("request-erasure", Command::RequestErasure(erase)),
@@ -350,6 +363,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
         digest: digest(3),
         comment: Some("looks right".to_owned()),
     };
+
     let delete = DeleteEntry {
         actor: actor(),
         namespace: namespace.clone(),
@@ -357,6 +371,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
         expected,
         verdict: Some(verdict()),
     };
+
     let put_draft = PutDraft {
         actor: actor(),
         namespace: namespace.clone(),
@@ -372,18 +387,21 @@ fn key_commands() -> Vec<(&'static str, Command)> {
         expected_version: Some(3),
         ..put_draft.clone()
     };
+
     let add_comment = AddComment {
         actor: actor(),
         request_id: request_id("request-1"),
         key: Some(config_key.clone()),
         text: "Why five?".to_owned(),
     };
+
     let delete_draft = DeleteDraft {
         actor: actor(),
         namespace: namespace.clone(),
         key: config_key.clone(),
         expected: Precondition::Present,
     };
+
     let open = OpenRequest {
         actor: actor(),
         namespace: namespace.clone(),
@@ -400,6 +418,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
         request_id: request_id("request-1"),
         cause: WithdrawCause::ByActor(authenticated),
     };
+
     let roll_back = RollBackEntry {
         actor: actor(),
         namespace: namespace.clone(),
@@ -408,6 +427,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
         comment: Some("back".to_owned()),
         verdict: None,
     };
+
     vec![
         ("delete-entry", Command::DeleteEntry(delete)),
         ("put-draft", Command::PutDraft(put_draft)),
@@ -423,6 +443,7 @@ fn key_commands() -> Vec<(&'static str, Command)> {
 
 fn governance_commands() -> Vec<(&'static str, Command)> {
     let (namespace, config_key) = (path("/teams/payments"), key("MAX_RETRIES"));
+
     let put_namespace = PutNamespace {
         actor: actor(),
         path: namespace.clone(),
@@ -434,6 +455,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         path: namespace.clone(),
         expected_revision: None,
     };
+
     let describe = UpdateEntryMetadata {
         actor: actor(),
         namespace: namespace.clone(),
@@ -442,6 +464,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         expected: Precondition::Digest(digest(4)),
         verdict: None,
     };
+
     let delete_schema = DeleteSchema {
         actor: actor(),
         path: namespace.clone(),
@@ -453,6 +476,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         text: "{}".to_owned(),
         expected_revision: Some(0),
     };
+
     let set_identity = SetIdentity {
         actor: actor(),
         identity: identity(),
@@ -475,6 +499,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
             time: time(3),
         }),
     };
+
     let add = AddStampKey {
         actor: actor(),
         key: stamp_key(),
@@ -485,6 +510,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
             key_id: "earlier".to_owned(),
         }),
     };
+
     let issue = IssueApiKey {
         actor: actor(),
         key: api_key(),
@@ -493,6 +519,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         actor: actor(),
         name: "reader".to_owned(),
     };
+
     vec![
         ("put-namespace", Command::PutNamespace(put_namespace)),
         ("delete-namespace", Command::DeleteNamespace(delete_namespace)),
@@ -524,6 +551,7 @@ fn internal_commands() -> Vec<(&'static str, Command)> {
         key: key("MAX_RETRIES"),
         version: 5,
     };
+
     let recover = RecoverCluster {
         cluster_id: cluster_id(),
         kept_index: 70,
@@ -532,6 +560,7 @@ fn internal_commands() -> Vec<(&'static str, Command)> {
         root_admins: [].into(),
         declared_access: None,
     };
+
     let agreed = CompareReplicas {
         agreed: Some(Checkpoint {
             index: 70,
@@ -544,6 +573,7 @@ fn internal_commands() -> Vec<(&'static str, Command)> {
         agreed: None,
         kept: [(7, 69), (u64::MAX, 70)].into(),
     };
+
     vec![
         ("record-delivery", Command::RecordDelivery(delivery)),
         ("note-rotation", Command::NoteRotation(rotation)),

@@ -115,6 +115,7 @@ fn settings() -> NamespaceSettings {
         labels: BTreeMap::from([("team".to_owned(), "payments".to_owned())]),
         webhooks: vec![webhook()],
         safeguards_cache: SafeguardsCache::default(),
+
         governance: Governance {
             owner: Some("payments@example.com".to_owned()),
             inherit: true,
@@ -126,6 +127,7 @@ fn settings() -> NamespaceSettings {
             }),
             goes_with_object: false,
             freeze: None,
+
             roles: BTreeMap::from([
                 (Role::Viewer, viewers),
                 (Role::Admin, BTreeSet::from([Principal::user("ada")])),
@@ -329,6 +331,7 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         is_by_machine: false,
         key_issuers: BTreeSet::new(),
     };
+
     PublishRequest {
         id: request_id(id),
         object: Some(RequestObject {
@@ -691,6 +694,7 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
         state,
         ..HeldChange::new(confman_core::ids::NamespacePath::root(), index)
     };
+
     let rollout = Rollout {
         enabled_at: Some(3),
         revision: 10,
@@ -721,6 +725,7 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
         scope: confman_core::safeguards::RolloutScope::default(),
         replaced_unproven: [5].into(),
     };
+
     ConfigNamespace {
         rollout: Some(rollout.into()),
         ..namespace("/teams/payments")

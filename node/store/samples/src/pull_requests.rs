@@ -138,6 +138,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
             prune: true,
         },
     };
+
     let decisions = [
         ReviewDecision::ChangesRequested,
         ReviewDecision::Dismissed,
@@ -149,6 +150,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         submitted_at: time(7),
         change: Some(digest(6)),
     });
+
     let verify = VerifyPullRequests {
         request_id: request_id("request-5"),
         digest: digest(2),
@@ -170,6 +172,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         directory: None,
         verdict: Some(verdict()),
     };
+
     let report = |check| {
         let request_id = request_id("request-5");
         Command::ReportPullRequestCheck(ReportPullRequestCheck {
@@ -178,6 +181,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
             writers: None,
         })
     };
+
     vec![
         ("verify-pull-requests", Command::VerifyPullRequests(verify)),
         (

@@ -295,10 +295,12 @@ impl Record for PublishRequest {
             pull_request_check,
             temporary,
         } = self;
+
         let (spec, governance) = match subject {
             Subject::Key(spec) => (Some(spec.into()), None),
             Subject::Governance(change) => (None, Some(DocumentBody::from_value(change.as_ref()))),
         };
+
         PublishRequestBody {
             id: id.to_string(),
             object: object.as_ref().map(Into::into),

@@ -171,6 +171,7 @@ impl Flusher {
     fn add_to_group(&self, group: &mut WriteGroup, write: LogWrite) {
         let log = log_family(&self.database);
         let meta = meta_family(&self.database);
+
         match write {
             LogWrite::Append {
                 entries,
@@ -191,12 +192,14 @@ impl Flusher {
                 group.sync = true;
                 group.waiters.push(WriteWaiter::Append(done));
             }
+
             LogWrite::Vote { vote, done } => {
                 group.batch.put_cf(meta, keys::VOTE_KEY, codec::encode(&vote));
                 group.vote = Some(vote);
                 group.sync = true;
                 group.waiters.push(WriteWaiter::Other(done));
             }
+
             LogWrite::Purge(upto) => {
                 group.batch.put_cf(meta, keys::PURGED_KEY, codec::encode(&upto));
                 let (from, to) = (keys::log_entry_key(0), keys::log_entry_key(upto.index + 1));
@@ -207,12 +210,14 @@ impl Flusher {
                 group.purged = Some(upto);
                 group.sync = true;
             }
+
             LogWrite::Barrier { committed, done } => {
                 group.committed = committed;
                 group.sync = true;
                 group.is_barrier = true;
                 group.waiters.push(WriteWaiter::Other(done));
             }
+
             LogWrite::TruncateAfter(last) => {
                 let from = last.map_or(0, |last| last.index + 1);
                 let (from, to) = (keys::log_entry_key(from), keys::log_entry_key(u64::MAX));
@@ -220,6 +225,7 @@ impl Flusher {
                 group.last_log_id = last;
                 group.sync = true;
             }
+
             LogWrite::Stop => {}
         }
     }

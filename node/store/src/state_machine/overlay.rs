@@ -167,6 +167,7 @@ impl View<Overlay> {
                 keys::applied_spec_key(&kubernetes_namespace, &name, spec_digest),
                 &AppliedSpec { request_id },
             ),
+
             Change::PutNamespace(namespace) => {
                 let row = Row::from_namespace(self.0.inherited_changes.encode(&namespace));
                 self.stage_row(keys::namespace_key(&namespace.path), Some(row));
@@ -185,12 +186,14 @@ impl View<Overlay> {
                 kubernetes_namespace,
                 name,
             } => self.delete_row(keys::claim_key(&kubernetes_namespace, &name)),
+
             Change::PutEntry(entry) => return self.put_entry(&entry),
             Change::PutVersion(version) => {
                 let key = keys::version_key(&version.namespace, &version.key, version.number);
                 self.stage_row(key, Some(Row::from_version(&version)));
             }
             Change::PutRequest(request) => return self.put_request(request),
+
             Change::AppendAudit(event) => return self.append_audit(&event),
             Change::ReplaceAudit(event) => self.put(keys::audit_event_key(event.position.index, event.seq), &*event),
             Change::PutSettingsRecord(it) => self.put(keys::settings_record_key(it.index, it.seq), &*it),
@@ -206,15 +209,18 @@ impl View<Overlay> {
                 let row = Row::from_bytes(last.to_be_bytes().to_vec());
                 self.stage_row(keys::audit_subtree_index_key(&namespace, index, first), Some(row));
             }
+
             Change::DeleteVersion { namespace, key, number } => {
                 self.delete_row(keys::version_key(&namespace, &key, number));
             }
             Change::PutContentRevision { path, revision } => {
                 self.put(keys::content_revision_key(&path), &Revision(revision));
             }
+
             Change::PutComment(comment) => self.put(keys::comment_key(&comment.request_id, comment.number), &*comment),
             Change::PutDraft(draft) => self.put(keys::draft_key(&draft.namespace, &draft.key), &*draft),
             Change::DeleteDraft { namespace, key } => self.delete_row(keys::draft_key(&namespace, &key)),
+
             Change::DeleteSchema(reference) => {
                 let old = self.schema(&reference)?;
                 self.0.indexes.update_schema(old.as_ref(), None);
@@ -222,16 +228,19 @@ impl View<Overlay> {
             }
             Change::PutSchema(schema) => return self.put_schema(&schema),
             Change::PutApiKey(key) => return self.put_api_key(&key),
+
             Change::PutDelivery(delivery) => self.put(keys::delivery_key(&delivery.id), &*delivery),
             Change::DeleteDelivery { id } => self.delete_row(keys::delivery_key(&id)),
             Change::PutTargetHealth(health) => {
                 let key = keys::target_health_key(&health.namespace, health.target.as_str());
                 self.put(key, &*health);
             }
+
             Change::PutManagedKeys(record) => {
                 self.put(keys::managed_keys_key(&record.namespace, &record.set), &*record);
             }
             Change::DeleteManagedKeys { namespace, set } => self.delete_row(keys::managed_keys_key(&namespace, &set)),
+
             Change::PutIdempotency(record) => {
                 self.put_index_row(keys::idempotency_expiry_index_key(record.ends_at, record.key));
                 self.put(keys::idempotency_record_key(record.key), &*record);
@@ -241,6 +250,7 @@ impl View<Overlay> {
                 self.delete_row(keys::idempotency_record_key(key));
             }
         }
+
         Ok(())
     }
 

@@ -81,6 +81,8 @@ impl SnapshotView<'_> {
         let mut budget = PageBudget::for_items(range.walk);
         let (mut items, mut last) = (Vec::new(), None);
         let mut has_more = false;
+
+        // One row can list several events, so the page's budget is counted per event below, not by the scan.
         let mut unlimited = PageBudget {
             items: usize::MAX,
             bytes: PAGE_IS_FULL,
@@ -91,12 +93,14 @@ impl SnapshotView<'_> {
                     has_more = true;
                     return Ok(PAGE_IS_FULL);
                 }
+
                 let (event, length): (AuditEvent, usize) = if path.is_root() {
                     (decode_row(row_key, bytes)?, bytes.len())
                 } else {
                     (self.load_event(position)?, INDEXED_EVENT_BYTES)
                 };
                 last = Some(position);
+
                 match filter(&event) {
                     FilterAction::Keep => {
                         items.push(event);
@@ -112,6 +116,7 @@ impl SnapshotView<'_> {
             }
             Ok(0)
         })?;
+
         let next = last.filter(|_| has_more);
         Ok(Page { items, next })
     }

@@ -86,16 +86,20 @@ impl Validator {
         warnings.extend(self.typo_warnings(state, edit, effect, &[earlier, &warnings].concat())?);
         warnings.extend(self.client_warnings(state, edit, effect, may_read)?);
         warnings.extend(self.escaping_edit_warnings(state, &request.namespace, edit));
+
         let has_undo = request.terms.allows_undo();
         if !has_undo && (effect.descendants().is_empty() || !request.has_masked_values()) {
             return Ok(warnings);
         }
+
         let schemas = ViewSchemas::new(self, state, effect)?;
         let keys = || request.effective_changes().map(|change| change.key);
         warnings.extend(secret_in_descendant_warnings(&schemas, keys()));
         if !has_undo {
             return Ok(warnings);
         }
+
+        // The remaining warnings are about a later undo or expiry.
         let (ending, refusal) = if request.terms.expires_after.is_some() {
             (
                 "its expiry",
@@ -104,9 +108,11 @@ impl Validator {
         } else {
             ("an undo", "an undo will be refused")
         };
+
         let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.is_masked());
         let has_late_undo = state.has(Feature::LateUndo)?;
         warnings.extend(auto_undo_warning(request, effect, is_projected, has_late_undo));
+
         for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.is_masked()) {
             let live = state
                 .get_live_version(&request.namespace, key)?
@@ -117,6 +123,7 @@ impl Validator {
                 return Ok(warnings);
             }
         }
+
         let report = ViolationFinder::new(self, state, edit, ValidationPurpose::LaterUndo).run(&schemas, may_read)?;
         let forbidding = report.violations.iter().find(|it| forbids_undo(it));
         let worst = forbidding.or(report.violations.first());
@@ -150,6 +157,7 @@ impl Validator {
             merged: self.merged_descendants(state, &effect, edit, Stopwatch::start())?,
             ..OverrideImpact::default()
         });
+
         let schemas = ViewSchemas::new(self, state, &effect)?;
         let mut warnings = Vec::from_iter(unprotected_descendant_warning(
             state,
@@ -163,6 +171,7 @@ impl Validator {
             edit.new_values().map(|(key, _)| key),
         ));
         warnings.extend(self.client_warnings(state, edit, &effect, may_read)?);
+
         if let Edit::Values(values) = edit {
             let gate = Gate::new(state, self);
             warnings.extend(standby::value_warnings(
@@ -178,6 +187,7 @@ impl Validator {
                 warnings.extend(failure_warnings(&mut baseline, key, value, is_stored, may_read)?);
             }
         }
+
         Ok(warnings)
     }
 
@@ -265,11 +275,13 @@ fn auto_undo_warning(
         request.effective_changes().next()?.key,
         effect.own_view().lineage().first()?,
     );
+
     let (safeguards, path) = (namespace.settings.safeguards(), &namespace.path);
     // The operator runs rollouts and watches only for namespaces managed by a `ConfigNamespace` object.
     let is_managed = namespace.claim.is_some();
     let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
     let has_watch = is_managed && (safeguards.watch.is_some() || safeguards.rollout.is_some());
+
     let (code, message) = if has_watch || (has_rollout && is_projected) {
         let (limit, window) = if has_late_undo {
             let workflow = effective_workflow(iter_lineage(effect.own_view().lineage()));
@@ -295,6 +307,7 @@ fn auto_undo_warning(
             format!("nothing can trigger autoUndo, since {why}; set spec.rollout or spec.watch in its ConfigNamespace");
         (Warning::AUTO_UNDO_WITHOUT_TRIGGER, message)
     };
+
     Some(Warning::new(code, key, message))
 }
 

@@ -83,12 +83,14 @@ impl Validator {
         if !is_simple {
             return Ok(None);
         }
+
         for ancestor in namespace.ancestors() {
             // The values of final keys are parsed, whatever their size.
             if view.may_have_final_keys(&ancestor, MAX_ANCESTOR_ROWS)? {
                 return Ok(None);
             }
         }
+
         // A new key or member is compared with the names of the other keys.
         let live = view.get_live_version(namespace, change.key)?;
         let permanent = live.filter(|live| live.expiry.is_none());

@@ -142,6 +142,7 @@ fn describe_handover<V: Snapshot>(
          for the old key names no longer apply, and a listing of {holder} no longer has the folder",
         to_shown(&overlap.folder.prefix)
     )];
+
     if !inheritance_layers(gate.view.namespaces(), child).contains(holder) {
         messages.push(format!(
             "{child} does not inherit from {holder}, so readers need a role there"
@@ -153,12 +154,14 @@ fn describe_handover<V: Snapshot>(
         ));
         return Ok(messages);
     }
+
     let mut history = History::new(gate.view);
     let withheld = Withheld::around(gate.view, child)?;
     let mut missing = Vec::new();
     let mut unsettled = Vec::new();
     let mut different = Vec::new();
     let mut unprotected = Vec::new();
+
     for key in &overlap.keys {
         let Some((inner, original)) = overlap
             .folder
@@ -171,6 +174,7 @@ fn describe_handover<V: Snapshot>(
             missing.push(inner);
             continue;
         };
+
         if history.stack(child, &inner, &withheld)?.is_some() {
             unsettled.push(inner.clone());
         }
@@ -184,6 +188,7 @@ fn describe_handover<V: Snapshot>(
             different.push(inner);
         }
     }
+
     for (keys, problem) in [
         (missing, "has not published"),
         (unsettled, "has a temporary or withheld change of"),

@@ -30,6 +30,7 @@ pub(super) fn mixed_list_warnings<V: Snapshot>(
     let (Edit::Values(values), own_view) = (edit, effect.own_view()) else {
         return Ok(Vec::new());
     };
+
     // Each list is reported under its first changed key.
     let written = values
         .iter()
@@ -39,11 +40,14 @@ pub(super) fn mixed_list_warnings<V: Snapshot>(
     let Some(prefix) = written.keys().copied().reduce(common_prefix) else {
         return Ok(Vec::new());
     };
+
     let changed_key = |key: &ConfigKey| written.get(outermost_list(key).unwrap_or(key.as_str())).copied();
     let load_items = |namespace: &NamespacePath| -> Result<BTreeSet<ConfigKey>, V::Error> {
         let keys = state.live_keys(namespace, prefix, MAX_KEYS)?.into_iter();
         Ok(keys.filter(|key| changed_key(key).is_some()).collect())
     };
+
+    // Collect the namespace's items as they are after the edit, and those that it inherits.
     let (mut own, mut inherited, mut added) = (load_items(own_view.path())?, BTreeSet::new(), BTreeSet::new());
     for &(key, value) in values.iter().filter(|(key, _)| changed_key(key).is_some()) {
         if value.is_none() {
@@ -55,6 +59,7 @@ pub(super) fn mixed_list_warnings<V: Snapshot>(
     for ancestor in own_view.layers().skip(1) {
         inherited.extend(load_items(&ancestor.path)?);
     }
+
     let mut warnings = Vec::new();
     for (list, items) in trailing_items(&own, &inherited) {
         let message = format!(
@@ -65,6 +70,8 @@ pub(super) fn mixed_list_warnings<V: Snapshot>(
         let key = items.first().and_then(|item| changed_key(item));
         warnings.extend(key.map(|key| Warning::new(Warning::MIXED_LIST, key, message)));
     }
+
+    // An added item also reaches the descendants whose own list is shorter.
     let mut lengthened = BTreeMap::<&ConfigKey, Vec<String>>::new();
     for view in effect.descendants().iter().filter(|_| !added.is_empty()) {
         let overrides = load_items(view.path())?;
@@ -80,6 +87,7 @@ pub(super) fn mixed_list_warnings<V: Snapshot>(
             }
         }
     }
+
     warnings.extend(lengthened.into_iter().map(|(key, namespaces)| {
         let namespaces = summarise_names(namespaces);
         let message = format!(
@@ -87,5 +95,6 @@ pub(super) fn mixed_list_warnings<V: Snapshot>(
         );
         Warning::new(Warning::MIXED_LIST, key, message)
     }));
+
     Ok(warnings)
 }

@@ -101,6 +101,7 @@ pub(super) fn render_warnings<V: Snapshot>(
         invalid: BTreeMap::new(),
         problems: BTreeMap::new(),
     };
+
     for put in puts {
         let before = effect.own_view().key(put.key).and_then(KeyEffect::before);
         let is_own = before.is_some_and(|origin| origin.namespace == *namespace);
@@ -109,6 +110,7 @@ pub(super) fn render_warnings<V: Snapshot>(
             checker.added.entry(alphanumeric_chars(put.key)).or_default().push(put);
         }
     }
+
     for view_effect in effect.views() {
         let layers: Vec<_> = view_effect.layers().map(|layer| layer.path.clone()).collect();
         let depth = layers.len() - effect.own_view().layers().len();
@@ -126,6 +128,7 @@ pub(super) fn render_warnings<V: Snapshot>(
             }
         }
     }
+
     let warnings = checker.problems.into_iter().map(|((key, problem), outputs)| {
         let message = format!("{problem}. This affects {}", summarise_names(outputs));
         Warning::new(Warning::NOT_RENDERABLE, key, message)

@@ -174,17 +174,20 @@ impl<'a> Search<'a> {
         let Edit::Values(values) = edit else {
             return Ok(());
         };
+
         let changed: BTreeSet<&ConfigKey> = values.iter().map(|(key, _)| *key).collect();
         let namespace = effect.own_view().path();
         let layers: Vec<_> = effect.own_view().layers().map(|layer| layer.path.clone()).collect();
         let mut keys_left = MAX_COMPARED_KEYS;
         let mut bytes_left = MAX_SEARCHED_BYTES;
+
         for owner in layers.iter().chain(effect.descendants().iter().map(ViewEffect::path)) {
             let is_descendant = owner.is_below(namespace);
             for other in self.similar_keys(gate.view, owner, &mut keys_left)? {
                 if owner == namespace && changed.contains(&other) {
                     continue;
                 }
+
                 let is_readable = !is_descendant || may_read(owner);
                 let version = if !is_readable || bytes_left == 0 {
                     None
@@ -196,14 +199,17 @@ impl<'a> Search<'a> {
                 };
                 let value = version.as_ref().and_then(|version| version.value.as_ref());
                 bytes_left = bytes_left.saturating_sub(large_work::value_bytes(value));
+
                 let visible = version.filter(|version| version.namespace == *owner && !gate.is_secret(version));
                 let value = visible.and_then(|version| version.value);
                 self.compare(&other, value.as_ref(), is_readable.then_some(owner.as_str()));
             }
+
             if keys_left == 0 {
                 break;
             }
         }
+
         Ok(())
     }
 

@@ -195,6 +195,7 @@ impl Validator {
         let Ok(bound) = lineage_with_schema(view, path, Some(schema), self.host.cluster_version()) else {
             return Ok(warnings);
         };
+
         let consequence = "cannot be activated under this schema; allow its values, or submit it with others";
         for owner in related_namespaces(view, path)? {
             for standby in list_usable(view, &owner)? {
@@ -211,6 +212,7 @@ impl Validator {
                 }
             }
         }
+
         warnings.truncate(Warning::MAX_LISTED);
         Ok(warnings)
     }

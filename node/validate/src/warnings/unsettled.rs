@@ -104,13 +104,16 @@ fn replacement_warnings<V: Snapshot>(
     if request.terms.standby.is_some() {
         return Ok(warnings);
     }
+
     let is_secret = baseline.has_secrets(change.key, stack)?;
     let carried = baseline.carried_changes(change.key, stack, change.value)?;
     for layer in stack.layers() {
         let Some(temporary) = &layer.temporary else { break };
+        // A temporary value that ends before the request is published is not replaced by it.
         if matches!(temporary.cause, Cause::Temporary(end) if request.terms.publish_at > Some(end)) {
             continue;
         }
+
         let is_carried = carried.iter().any(|other| other.change.index == layer.index);
         let consequence = if request.terms.expires_after.is_some() {
             "covers a temporary value for as long as it lasts"
@@ -129,6 +132,7 @@ fn replacement_warnings<V: Snapshot>(
         } else {
             ""
         };
+
         let code = if temporary.change.is_activation() {
             Warning::REPLACES_ACTIVATION
         } else {
@@ -140,6 +144,7 @@ fn replacement_warnings<V: Snapshot>(
             format!("this {consequence}: {}{gap}", temporary.describe(baseline.names)),
         ));
     }
+
     Ok(warnings)
 }
 
