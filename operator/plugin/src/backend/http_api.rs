@@ -209,6 +209,7 @@ pub(crate) async fn find_request(
     if let Some(name) = name {
         return get_request(nodes, name).await;
     }
+
     let is_standby = |item: &PublishRequestItem| item.temporary.as_ref().is_some_and(|it| it.standby.is_some());
     let mut filter = RequestFilter::default();
     let (items, advice) = match decision {
@@ -238,6 +239,7 @@ pub(crate) async fn find_request(
             (waiting, select::list_advice())
         }
     };
+
     let description = select::qualification(decision);
     match items.as_slice() {
         [only] => get_request(nodes, only.id.as_str()).await,

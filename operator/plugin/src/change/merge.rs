@@ -31,12 +31,14 @@ pub(crate) async fn onto_live(
     if live.own_version(key) == base {
         return Ok(None);
     }
+
     let result = merge(&live.nodes, &live.path, key, base, value.as_ref()).await?;
     let merged = result
         .value
         .as_ref()
         .map(|json| parse_value(json.get(), ValueType::Json));
     let (merged, author) = (merged.transpose()?, author(&result));
+
     match result.outcome {
         MergeOutcome::Current => {}
         MergeOutcome::Merged => {

@@ -59,6 +59,7 @@ impl Proposal<'_> {
                 change.to_version = Some(version);
                 (&location.namespace, vec![change])
             }
+
             Self::Values(view, values) => {
                 let changes = values.iter().map(|(key, value)| KeyChangeBody {
                     expected_version: Some(view.own_version(key)),
@@ -82,6 +83,7 @@ impl Proposal<'_> {
                 (&plan.namespace, changes)
             }
         };
+
         Ok(ChangeSetBody {
             changes: Some(changes),
             expected_revision,

@@ -141,6 +141,7 @@ impl NodeConnection {
                 return Ok(nodes);
             }
         }
+
         let logged_in = async {
             let session = login::open_session(connection, cluster).await?;
             let nodes = self.with_credential(Credential::Kubernetes(session), None);
@@ -157,6 +158,7 @@ impl NodeConnection {
             }
             Err(failure) => failure,
         };
+
         if fallback.is_some() {
             let context = scoped_context().map(|name| format!(" in context {name}"));
             print_notice(&sanitize(&format!(
@@ -364,19 +366,23 @@ async fn start_port_forward(
     let pods = Api::<Pod>::namespaced(connection.client.clone(), &cluster.namespace().unwrap_or_default());
     let found = find_ready_pod(&pods, cluster).await?;
     let (pod, has_tls) = (found.name_any(), uses_tls(&found));
+
     let what = format!("forward a port to pod {pod}");
     // Open the first connection now, so that an RBAC error is reported immediately.
     let first = pods.portforward(&pod, &[NODE_HTTP_PORT]).await;
     let mut opened = Some(first.map_err(|error| kube_failure(&what, &error))?);
+
     let listen_error =
         |error| FailureKind::Runtime.with_message(format!("cannot open a port on the loopback: {error}"));
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
         .await
         .map_err(listen_error)?;
     let address = listener.local_addr().map_err(listen_error)?;
+
     let tls_error = |error| FailureKind::Runtime.with_message(format!("cannot set up TLS: {error}"));
     let tls = has_tls.then(port_forward::tls_connector);
     let tls = tls.transpose().map_err(tls_error)?;
+
     let task = tokio::spawn(async move {
         while let Ok((mut local, _)) = listener.accept().await {
             let forwarder = match opened.take() {
@@ -388,6 +394,7 @@ async fn start_port_forward(
             let Some(mut remote) = remote else {
                 continue;
             };
+
             let tls = tls.clone();
             tokio::spawn(async move {
                 let Some(tls) = tls else {
@@ -398,6 +405,7 @@ async fn start_port_forward(
             });
         }
     });
+
     Ok((address, task.abort_handle()))
 }
 

@@ -56,6 +56,7 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
             format!("{table}\nActivate one: {KUBECTL_CONFMAN} activate NAME --for DURATION\n")
         });
     };
+
     let mut all = if args.end {
         Box::pin(standby::list(&nodes, within.clone())).await?
     } else {
@@ -64,12 +65,15 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
     if args.end {
         Box::pin(add_object_names(&nodes, &mut all)).await;
     }
+
+    // Without --in, the paths declared in the Kubernetes namespace of -n are searched first.
     let mut is_elsewhere = false;
     if within.is_none()
         && let Some(paths) = Box::pin(declared_paths(options)).await
     {
         is_elsewhere = !narrow_to(&mut all, wanted, &paths);
     }
+
     let Standby {
         name,
         id,
@@ -80,6 +84,7 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
     if is_elsewhere && id.as_str() != wanted {
         confirm_elsewhere(options, wanted, namespace)?;
     }
+
     let body = ActivationBody {
         duration: args.duration,
         end: args.end,
@@ -91,6 +96,7 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
     {
         print_effect(options, &request);
     }
+
     let verb = if args.end { "end" } else { "activate" };
     let request = request_name(id, object_name.as_deref());
     let activation = nodes.client.activate(id, &body).await;
@@ -106,6 +112,7 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         })
     })?;
     print_warnings(&activation, Warning::ENDS_EARLY);
+
     let message = if args.end {
         let mut available = all.iter().filter(|standby| standby.available_until.is_some());
         let again = if available.any(|standby| standby.name == *name && standby.namespace == *namespace) {

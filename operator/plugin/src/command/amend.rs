@@ -117,12 +117,14 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
     }
     // The revision is built from what the plugin has read, so it would lose anything else.
     crate::request::unknown::refuse(&args.name, &request.unknown_content)?;
+
     let backend = if request.object.is_some() {
         Backend::select(options, Target::Request(&args.name)).await?
     } else {
         Backend::Direct(Box::new(nodes.clone()))
     };
     backend.check_wait(args.wait)?;
+
     let live = backend.read(request.namespace.as_str()).await?;
     let mut changes = requested_changes(&request, &live, args)?;
     let has_editor = !args.no_edit && args.set.is_empty() && args.set_file.is_empty() && args.drop.is_empty();
@@ -134,12 +136,14 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
             args.name
         )));
     }
+
     let mut editor = Editor::default();
     let submitted = Box::pin(async {
         if has_editor {
             let text = editor.edit_text("values.yaml", &render_document(&changes, &conflicts)?)?;
             apply_document(&text, &live, &mut changes)?;
         }
+
         let body = ChangeSetBody {
             changes: Some(to_bodies(&live, changes).await?),
             reason: args.reason.clone().or_else(|| request.reason.clone()),
@@ -147,6 +151,7 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
             amends: request.undone.is_none().then(|| id.clone()),
             ..ChangeSetBody::new(live.path.clone()).with_terms(args.terms.or(request.terms()))
         };
+
         let failed = |error| nodes.to_failure(&format!("amend {}", args.name), &error);
         let Some(connection) = backend.kubernetes() else {
             let opened = nodes.client.open_change_set(&body).await.map_err(failed)?;
@@ -157,6 +162,7 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
         let object = object.map_err(|problem| FailureKind::Rejected.with_message(problem.detail))?;
         kubernetes::submit(connection, object, args.wait).await
     });
+
     let result = submitted.await;
     editor.finish(result)
 }

@@ -307,6 +307,7 @@ fn format_table(
     headings.extend(has_requests.then_some("REQUEST"));
     headings.extend(wide.then_some("EVENT"));
     let mut table = Table::new(&headings);
+
     let name_of = |id: &RequestId| request_name(id, objects.get(id).map(|object| object.name.as_str())).to_owned();
     for item in events {
         let event = &item.event;
@@ -320,6 +321,7 @@ fn format_table(
             Some(pull) => pull_requests::describe(&pull.url, pull.approvals.iter().map(|it| &it.principal)),
             None => excerpt(&read_comment(item).compose(name_of), 50),
         };
+
         let mut row: Vec<Cell> = vec![
             Cell::styled(event.time.to_string(), DIM),
             item.kind_name().into(),
@@ -334,5 +336,6 @@ fn format_table(
         row.extend(wide.then(|| event.id.as_str().into()));
         table.add_row(row);
     }
+
     table.to_string()
 }

@@ -240,14 +240,17 @@ async fn run_on_nodes(
     if let Some(body) = body_of(&request) {
         return Box::pin(erasure::run(options, nodes, &request, body, input)).await;
     }
+
     let (digest, review) = (request.digest.to_string(), request.review.as_ref());
     input.check_digest(&name, &digest)?;
     input.check_showable(&name, &request.unknown_content)?;
+
     let undo_refusal = review.and_then(|review| review.refusals.as_ref()?.undo.as_ref());
     // Unlike an undo, ending an activation works with a Kubernetes login, and in a namespace that is closed to HTTP.
     let ends_activation = decision == Decision::Undo
         && undo::is_unended_activation(&request)
         && (undo_refusal.is_some() || nodes.object_uid.is_some());
+
     let mut view = RequestView::from_response(&request);
     if decision == Decision::Undo {
         // Report a known rejection before prompting. Without an undo window, the nodes report it after the prompt.
@@ -258,6 +261,7 @@ async fn run_on_nodes(
     } else if request.state.is_final() {
         return Err(closed_error(&name, &request.state.to_string()));
     }
+
     if input.prompt {
         write(&view.render())?;
         details::print(nodes, &request, input.comments()).await?;
@@ -272,6 +276,7 @@ async fn run_on_nodes(
     {
         withdraw::confirm_standby(input, &name, switch.as_str())?;
     }
+
     if ends_activation {
         return undo::end_activation(options, nodes, &request, input.comment).await;
     }

@@ -148,6 +148,7 @@ async fn request_deletion(
     // The values outlive their `ConfigNamespace`, and then only the nodes can take the request.
     let (backend, _) = Box::pin(find_destination(selected, location, None)).await?;
     let view = backend.read(path.as_str()).await?;
+
     let mut changes = BTreeMap::<ConfigKey, Option<ConfigValue>>::new();
     for key in keys.unwrap_or_else(|| own_keys(&view)) {
         require_own_key(&view, &key)?;
@@ -157,6 +158,7 @@ async fn request_deletion(
         print_notice(&format!("{path} has no keys of its own; nothing was submitted"));
         return Ok(());
     }
+
     print_notice(&sanitize(&format!(
         "To delete from {path}: {}",
         shown_keys(changes.keys())
@@ -165,12 +167,14 @@ async fn request_deletion(
     if args.all {
         args.require_confirmation(&format!("Submit the deletion of these keys of {path}?"))?;
     }
+
     let (proposal, request_args) = (Proposal::Values(&view, &changes), args.change_set.to_request_args(None));
     let submission = Box::pin(backend.submit(options, &proposal, &request_args, args.change_set.wait));
     let mut submitted = match backend.kubernetes() {
         Some(connection) => with_namespace(connection.namespace.clone(), submission).await,
         None => submission.await,
     };
+
     if let Err(failure) = &mut submitted
         && args.all
         && failure.kind == FailureKind::Rejected

@@ -41,6 +41,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
     let user = KubernetesUser::current(connection).await?;
     let cluster = connection.select_cluster(None).await;
     let found = cluster.as_ref().ok();
+
     let (install, mut rbac, admission, [identity, inheritance, storage, tls, rollouts, schemas], namespace) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found, &user)),
@@ -51,6 +52,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
     if let Some(cluster) = found {
         rbac.extend(Box::pin(former_admins::check(connection, cluster)).await);
     }
+
     let has_missing_piece = namespace.iter().any(|finding| finding.status == Status::Warning);
     let sections = [
         ("Install", install),
@@ -65,10 +67,12 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
         ("Schemas", schemas),
     ]
     .map(|(name, checks)| Section { name, checks });
+
     let findings = sections.iter().flat_map(|section| &section.checks);
     let failed = findings.filter(|finding| finding.status == Status::Failed).count();
     let text = || sections.each_ref().map(Section::render).join("\n");
     connection.print(&json!({"failed": failed, "sections": sections}), text)?;
+
     match failed {
         0 if args.strict && has_missing_piece => {
             Err(FailureKind::Runtime.with_message("the section Namespace has warnings"))

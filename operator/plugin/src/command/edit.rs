@@ -61,12 +61,14 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
     view.print_temporary_keys();
     let failed = named::failure_warnings(&view.nodes, view.own_values()).await;
     warnings::print_all(&failed);
+
     if let Some(folder) = &args.delete_folder {
         let changes = folder_deletions(&view, folder)?;
         let proposal = Proposal::Values(&view, &changes);
         let request_args = args.change_set.to_request_args(None);
         return Box::pin(backend.submit(options, &proposal, &request_args, args.change_set.wait)).await;
     }
+
     let (mut before, mut hidden_keys) = (Values::new(), BTreeSet::new());
     for value in view.own_values() {
         if value.sensitive || value.value_type == ValueType::Binary {
@@ -75,6 +77,7 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
             before.insert(value.key.clone(), parse_value(value.value.get(), value.value_type)?);
         }
     }
+
     let text = editor.edit_text("values.yaml", &render_document(&view, &hidden_keys, &failed)?)?;
     if is_blank(&text) && view.own_values().next().is_some() {
         print_notice(&format!(
@@ -83,6 +86,7 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
         ));
         return Ok(());
     }
+
     let mut changes =
         parse_changes(&before, &text, &hidden_keys).map_err(|error| FailureKind::Usage.with_message(error))?;
     warnings::print_all(&number_warnings(&text));
@@ -90,6 +94,8 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
         print_notice("nothing was changed");
         return Ok(());
     }
+
+    // The namespace may have changed while the editor was open.
     let live = backend.read(&args.name).await?;
     for (key, value) in &mut changes {
         let base = view.own_value(key).map_or(0, |edited| edited.version);
@@ -98,6 +104,7 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
             return Err(FailureKind::Rejected.with_message(message));
         }
     }
+
     Box::pin(print_diff(options, &args.change_set, &live, &changes)).await?;
     let request_args = args.change_set.to_request_args(None);
     backend
@@ -229,8 +236,11 @@ pub(super) fn parse_changes(
     if !is_json_compatible(&document) {
         return Err("JSON has no tags, .inf or .nan; quote the value if it is text".to_owned());
     }
+
     let json = serde_json::to_string(&document).map_err(|error| error.to_string())?;
     let after = serde_json::from_str::<BTreeMap<String, Box<RawValue>>>(&json);
+
+    // Every old key counts as deleted until the text turns out to have it.
     let mut changes: BTreeMap<_, _> = before.keys().map(|key| (key.clone(), None)).collect();
     let mut seen = BTreeSet::new();
     for (name, json) in after.map_err(|_| "the file must be a map of keys to values".to_owned())? {
@@ -245,6 +255,7 @@ pub(super) fn parse_changes(
                 key.shown()
             ));
         }
+
         let (old, mut new) = (
             before.get(&key),
             ConfigValue::from_json_text(json.get()).map_err(|error| invalid(&error))?,
@@ -254,12 +265,14 @@ pub(super) fn parse_changes(
             new =
                 ConfigValue::from_reference(&new.json_string().unwrap_or_default()).map_err(|error| invalid(&error))?;
         }
+        // A YAML block cannot hold CRLF, so such a value was shown with LF. It gets its line endings back.
         if old.and_then(without_crlf).is_some() {
             let plain = new.json_string().filter(|text| !text.contains('\r')).map(String::from);
             if let Some(text) = plain {
                 new = ConfigValue::from_text(&text.replace('\n', "\r\n")).map_err(|error| invalid(&error))?;
             }
         }
+
         if old == Some(&new) {
             changes.remove(&key);
         } else {

@@ -87,11 +87,13 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
     if args.stdin {
         body.targets = Box::pin(search(&nodes, &body.namespace)).await?;
     }
+
     let plan = Box::pin(Plan::load(options, &nodes, body)).await?;
     if args.dry_run {
         return options.output.print(&plan.view, || plan.render());
     }
     options.output.print_aside(&plan.render())?;
+
     let advice = "Read the plan above, then add --yes";
     let question = if nodes.whoami().await?.cluster_owner.is_some() {
         "Review is off, so a root admin needs no approval. Erase this for good?"
@@ -101,9 +103,11 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
     if !args.yes && !confirm(question, advice)? {
         return Err(FailureKind::Rejected.with_message("no erasure was requested"));
     }
+
     let opened = nodes.client.request_erasure(&plan.body).await;
     let opened = opened.map_err(|error| nodes.to_failure("request the erasure", &error))?;
     let id = opened.request_id.as_ref().map_or("", RequestId::as_str);
+
     let status = match http_api::get_request(&nodes, id).await {
         Ok(request) if request.required_approvals == 0 => {
             let report = Box::pin(follow_unreviewed(&nodes, &request, &plan, args.wait)).await?;
@@ -112,6 +116,7 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
         Ok(request) => status_message(&request),
         Err(_) => format!("{id}: requested"),
     };
+
     let prefix = prefix_for_second_admin(options, &nodes);
     options.output.print(&opened, || {
         sanitize(&format!(

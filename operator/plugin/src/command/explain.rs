@@ -146,9 +146,11 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
     let status = object.status.clone().unwrap_or_default();
     let stalled = stalled_message(&status);
     let is_unreviewed = status.required_approvals == Some(0);
+
     let (why, next) = match (state(object), stalled) {
         (Some(PendingReview), _) => explain_pending(object, &status),
         (Some(Approved), _) if outdated_message(&status).is_some() => explain_pending(object, &status),
+
         (Some(Approved), problem) if let Some(standby_name) = standby::approved_name(object) => match problem {
             Some(why) => (
                 format!("{name} cannot be activated: {why}."),
@@ -177,6 +179,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
             format!("{name} is approved and not live: its namespace leaves that to a reviewer."),
             format!("A reviewer or admin: {} publish {name}", prefix_for_other_user(object)),
         ),
+
         (Some(Published), Some(undone)) => (
             format!("{name} was published, and {undone}."),
             advise_after_undo(&name, &status),
@@ -198,6 +201,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
                 until.map(undo).unwrap_or_default(),
             )
         }
+
         (Some(Superseded), None) => (
             format!("{name} repeats a change already published under this name."),
             "To publish it again, submit it again.".to_owned(),
@@ -209,10 +213,12 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
             ),
             "Change what was wrong and submit it again; this request stays as it is.".to_owned(),
         ),
+
         (Some(Unknown), _) => (
             format!("{name} is in a state of a newer release."),
             "Upgrade the plugin and the operator.".to_owned(),
         ),
+
         (None, Some(why)) => (
             format!("The cluster refuses {name}: {why}."),
             "Nobody can approve it. Submit a request that is valid; this one can be deleted.".to_owned(),
@@ -222,6 +228,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
             format!("{KUBECTL_CONFMAN} status shows the cluster's health."),
         ),
     };
+
     Explanation {
         why,
         facts: history_lines(&status),

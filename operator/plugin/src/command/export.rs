@@ -80,11 +80,13 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     } else {
         Box::pin(read_published(options, args)).await?
     };
+
     let is_sensitive = selected.iter().any(|item| item.sensitive);
     let mut values = Values::new();
     for item in selected {
         values.insert(item.key, parse_value(item.value.get(), item.value_type)?);
     }
+
     if is_sensitive {
         print_notice("warning: the export has sensitive values");
     }
@@ -96,9 +98,11 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
             ));
         }
     }
+
     if let Some(directory) = &args.to_directory {
         return write_directory(directory, &values, is_sensitive);
     }
+
     let format = choose_format(options, args, &values);
     if matches!(format, Format::Json | Format::Yaml | Format::Toml)
         && args.flatten.is_none()
@@ -107,6 +111,7 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     {
         print_notice("note: nested keys have their stored names; --flatten / writes them as a tree");
     }
+
     let bytes = serialize(args, format, &values, &path)?;
     match &args.to_file {
         Some(file) => write_file(file, &bytes, is_sensitive),
@@ -162,6 +167,7 @@ fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePat
     let rejected = |error: &dyn std::fmt::Display| {
         FailureKind::Rejected.with_message(format!("cannot export as {format}: {}", to_shown(&error.to_string())))
     };
+
     let only = values.values().next().filter(|_| args.key.is_some());
     let arrays = args.arrays.unwrap_or_default();
     let flattening = args
@@ -178,6 +184,7 @@ fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePat
         let object = document()?.as_object().cloned();
         object.ok_or_else(|| rejected(&"the value is not an object"))
     };
+
     // dotenv and properties have no nesting: with --key, they hold the members of its value.
     let members = if only.is_some() && matches!(format, Format::Dotenv | Format::Properties) {
         let member = |(name, value): (String, Value)| -> Result<_, Failure> {
@@ -190,6 +197,7 @@ fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePat
         None
     };
     let values = members.as_ref().unwrap_or(values);
+
     let text = match format {
         Format::Raw => {
             let whole = |value: &ConfigValue| value.canonical_bytes().to_vec();
@@ -227,6 +235,7 @@ fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePat
             to_yaml_file(&export::to_config_map(values, name.unwrap_or("root")).map_err(|error| rejected(&error))?)?
         }
     };
+
     let has_bytes = matches!(format, Format::Consul | Format::ConfigMap);
     for (key, value) in values {
         if value.value_type() == ValueType::Binary && !has_bytes {

@@ -53,6 +53,7 @@ async fn print_versions(options: &Options, backend: &Backend, path: &str, has_di
     let Some(key) = &location.key else {
         return Err(FailureKind::Usage.with_message(namespace_advice(&location.namespace)));
     };
+
     let versions = collect_pages(async |paging| {
         let page = nodes
             .client
@@ -63,6 +64,8 @@ async fn print_versions(options: &Options, backend: &Backend, path: &str, has_di
     .await;
     let versions =
         versions.map_err(|error| nodes.to_failure(&format!("read the history of {}", location.path()), &error))?;
+
+    // The path may name a namespace or an inherited key, neither of which has versions here.
     if versions.is_empty() {
         if let Ok(namespace) = location.as_namespace()
             && let Ok(Some(_)) = Box::pin(nodes.client.get_namespace(&namespace)).await
@@ -82,16 +85,19 @@ async fn print_versions(options: &Options, backend: &Backend, path: &str, has_di
         return Err(FailureKind::NotFound
             .with_message(format!("{} never had a value, or you may not read it", location.path())));
     }
+
     let output = options.output;
     if output.is_machine_readable() {
         return output.print(&json!({"items": versions}), String::new);
     }
+
     let requesters = find_requesters(&nodes, &location.namespace, key, &versions).await;
     let requesters =
         requesters.map_err(|error| nodes.to_failure(&format!("read the requesters of {}", location.path()), &error))?;
     let links = find_pull_requests(&nodes, &location.namespace).await;
     let links =
         links.map_err(|error| nodes.to_failure(&format!("read the pull requests of {}", location.path()), &error))?;
+
     write(&format_table(&versions, &requesters, &links, output.is_wide()))?;
     if has_diffs {
         for version in &versions {
@@ -258,6 +264,7 @@ fn format_table(
     headings.extend(wide.then_some(["REQUEST", "DIGEST"]).into_iter().flatten());
     headings.extend(versions.iter().find_map(links_of).map(|_| "PULL REQUESTS"));
     let mut table = Table::new(&headings);
+
     for version in versions {
         let value = match (&version.value, version.deleted) {
             (_, true) => "(deleted)".to_owned(),
@@ -273,6 +280,7 @@ fn format_table(
         // A version without a request was written directly, so show its writer.
         let request = version.request_id.as_ref();
         let requester = request.map_or(Some(&version.published_by), |request| requesters.get(request));
+
         let mut row: Vec<Cell> = vec![
             number_cell(version, versions),
             value.into(),
@@ -293,5 +301,6 @@ fn format_table(
         row.push(Cell::optional(links_of(version).map(comma_separated)));
         table.add_row(row);
     }
+
     table.to_string()
 }

@@ -64,6 +64,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     if !args.files.has_source() {
         return Err(FailureKind::Usage.with_message("give --from-file or --from-configmap"));
     }
+
     let mut adopted = Box::pin(AdoptedEdit::find(options, &args.files, &args.name)).await?;
     if let Some(path) = &args.rendered {
         let edit = adopted.as_mut().filter(|edit| edit.is_adopted()).ok_or_else(|| {
@@ -74,6 +75,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         })?;
         edit.read_rendered(path)?;
     }
+
     let adopted = adopted.as_ref();
     let (mut imported, skipped) = match adopted {
         Some(edit) => (edit.import(&args.files, &args.name)?, SkippedFiles::default()),
@@ -86,6 +88,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
             shell_quote(&args.name)
         )));
     }
+
     let backend = Backend::select(options, Target::Namespace(&args.name)).await?;
     let view = backend.read_to_change(&args.name, args.change_set.wait).await;
     let view = view.map_err(|mut failure| {
@@ -95,6 +98,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         }
         failure
     })?;
+
     if let Some(edit) = adopted {
         Box::pin(edit.rebase(&view, &mut imported)).await?;
     }
@@ -102,6 +106,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     let Some(changes) = Box::pin(plan_changes(options, &backend, args, &view, &mut imported, adopted)).await? else {
         return Ok(());
     };
+
     check_fits_object(&backend, &view, &changes)?;
     let request_args = args.change_set.to_request_args(None);
     backend
@@ -217,6 +222,7 @@ async fn plan_changes(
         let live = view.values.get(key)?;
         Some((parse_live_value(live).ok()?, live.sensitive))
     }));
+
     let live = |key: &ConfigKey| view.own_value(key).map(parse_live_value).transpose();
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
@@ -228,6 +234,7 @@ async fn plan_changes(
     let mut unchanged = imported.entries.len() - changes.len();
     let deleted = keys_to_delete(view, imported, adopted, args.prune);
     changes.extend(deleted.into_iter().map(|key| (key.clone(), None)));
+
     let mut listed = changes.clone();
     let republished = if changes.is_empty() {
         view.warn_about_mixed_lists();
@@ -236,8 +243,10 @@ async fn plan_changes(
         let is_urgent = args.change_set.terms.urgent;
         Box::pin(add_withheld_values(view, imported, is_urgent, &mut listed)).await?
     };
+
     let request_args = args.change_set.to_request_args(None);
     let sensitive = Box::pin(SensitiveKeys::find(view, &listed, &request_args)).await?;
+
     let (mut diff, mut keys) = (String::new(), BTreeMap::<&str, Vec<&ConfigKey>>::new());
     for (key, after) in &changes {
         let before = live(key)?;
@@ -259,12 +268,14 @@ async fn plan_changes(
         };
         keys.entry(kind).or_default().push(key);
     }
+
     for key in republished {
         let lines = changes::render_between(None, live(key)?.as_ref());
         diff.extend(["@ ", &*key.shown(), "\n", REPUBLISHED_NOTE, &lines]);
         keys.entry("changed").or_default().push(key);
         unchanged -= 1;
     }
+
     let is_submitted = !args.dry_run && !changes.is_empty();
     // Preview the inherited values only in a dry run; a submitted request reports them itself.
     let mut effective = Vec::new();
@@ -276,12 +287,14 @@ async fn plan_changes(
             Err(failure) => refusal = Some(failure),
         }
     }
+
     if !options.output.is_machine_readable() {
         write(&(colorize_diff(&diff) + &format_effective_changes(&effective)))?;
     } else if !is_submitted {
         let summary = json!({"namespace": view.path, "keys": keys, "diff": diff, "effective": effective});
         options.output.print(&summary, String::new)?;
     }
+
     let count = |kind| keys.get(kind).map_or(0, Vec::len);
     print_notice(&format!(
         "{}: {} added, {} changed, {} deleted, {unchanged} unchanged{}",

@@ -82,6 +82,7 @@ pub(super) async fn run<T>(
     } else {
         Backend::select(options, Target::Location(text)).await?
     };
+
     let completed = complete_path(&backend, text, purpose)?;
     let text = completed.as_str();
     let paths = stored_paths(text);
@@ -90,6 +91,7 @@ pub(super) async fn run<T>(
         Some(path) if !may_be_namespace => path.as_str(),
         Some(_) | None => text,
     };
+
     // A change never tries a nested key that it has not found, because a mistyped namespace would create one.
     let mut miss = None;
     if first == text || !purpose.is_change() {
@@ -98,11 +100,13 @@ pub(super) async fn run<T>(
             result => return result,
         }
     }
+
     let lookup = match Box::pin(Lookup::open(&backend, &paths, purpose)).await {
         Ok(lookup) => lookup,
         Err(failure) => return Err(miss.unwrap_or(failure)),
     };
     let position = Box::pin(lookup.find(first == text)).await?;
+
     match (position.and_then(|position| paths.get(position)), miss) {
         (Some(path), Some(failure)) if path == first => Err(failure),
         (Some(path), _) => {

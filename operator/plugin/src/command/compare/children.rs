@@ -49,6 +49,7 @@ pub(super) async fn compare(
     let left = from.run(Descendants::find(first)).await?;
     let right = to.run(Descendants::find(second)).await?;
     let labels = [from.label(first), to.label(second)];
+
     let mut children = Vec::new();
     for name in left.paths.keys().chain(right.paths.keys()).collect::<BTreeSet<_>>() {
         let paths = [left.paths.get(name), right.paths.get(name)];
@@ -69,12 +70,15 @@ pub(super) async fn compare(
             });
             json!({"items": []})
         };
+
         child["path"] = json!(name);
         (child["a"], child["b"]) = (json!(left.paths.get(name)), json!(right.paths.get(name)));
         children.push(child);
     }
+
     report.data["children"] = json!(children);
     report.data["hidden"] = json!({"a": left.hidden, "b": right.hidden});
+
     let sides = labels.iter().zip([left.hidden, right.hidden]).filter(|it| it.1 > 0);
     let hidden: Vec<_> = sides.map(|(label, count)| format!("{count} below {label}")).collect();
     let message = format!(

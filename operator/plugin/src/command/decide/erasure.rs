@@ -33,9 +33,11 @@ pub(super) async fn run(
     }
     input.check_digest(id, &digest)?;
     input.check_showable(id, &request.unknown_content)?;
+
     if input.prompt {
         output.print_aside(&RequestView::from_response(request).render())?;
     }
+
     let plan = if input.decision == Decision::Withdraw {
         None
     } else {
@@ -52,10 +54,12 @@ pub(super) async fn run(
     if let Some(plan) = &plan {
         output.print_aside(&plan.render())?;
     }
+
     if input.prompt {
         details::print(nodes, request, input.comments()).await?;
         input.confirm(id, &digest, None)?;
     }
+
     let decided = Box::pin(http_api::send_decision(
         options,
         nodes,
@@ -67,6 +71,7 @@ pub(super) async fn run(
     if decided.state != RequestState::Published {
         return Ok(());
     }
+
     let end = sanitize(&Box::pin(await_end(nodes, request, input.timeout)).await?);
     let kept = plan.as_ref().map(Plan::render_kept).unwrap_or_default();
     output.print_aside(&format!("{id}: {end}\n{kept}Rotate the secret, if you have not.\n"))

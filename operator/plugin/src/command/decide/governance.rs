@@ -69,6 +69,7 @@ fn is_approval_accepted(pending: &PendingGovernance, reviews: &[Review], user: &
 fn review_outcome<K: Governed>(object: &K, user: &KubernetesUser, decision: Decision, digest: &str) -> WaitStep {
     let qualified_name = object.qualified_name();
     let state = object.governance_state();
+
     if let Some(pending) = state.pending.filter(|pending| pending.digest == digest) {
         if let Some(rejection) = review_rejection(state.rejected_reviews, state.reviews, &user.name) {
             return ControlFlow::Break(Err(rejection));
@@ -87,11 +88,14 @@ fn review_outcome<K: Governed>(object: &K, user: &KubernetesUser, decision: Deci
             "{qualified_name} is waiting for the cluster to record the review"
         ));
     }
+
     if state.pending.is_some() {
         return ControlFlow::Break(Err(FailureKind::Rejected.with_message(format!(
             "{qualified_name}: a different change is now pending.\nRead it: {KUBECTL_CONFMAN} review {qualified_name}"
         ))));
     }
+
+    // Nothing is pending any more, so the outcome depends on whether the spec was applied.
     let stalled = conditions::find_true(state.conditions, "Stalled");
     match (decision, object.is_applied()) {
         (Decision::Approve, true) => ControlFlow::Break(Ok(format!("{qualified_name}: its spec is applied"))),

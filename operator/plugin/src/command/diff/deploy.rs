@@ -46,6 +46,7 @@ pub(super) async fn plan(
     let Some(owner) = owner.filter(|owner| projection::find(owner, name).is_some()) else {
         return Ok(None);
     };
+
     let rendered = manifests::to_config_map(object)?;
     let preview = adoption::preview_deploy(&stored, &rendered);
     let mut planned = DeployPlan {
@@ -59,6 +60,7 @@ pub(super) async fn plan(
             code_span(file)
         ));
     }
+
     // The spec does not tell, because turning it on can wait for approval.
     if accepts_deploys(accepted_projections(&owner), name) {
         Box::pin(dry_run(connection, stored, rendered, &mut planned)).await?;
@@ -69,6 +71,7 @@ pub(super) async fn plan(
             adoption::import_command(&connection.namespace, owner_name, name)
         ));
     }
+
     Ok(Some(planned))
 }
 

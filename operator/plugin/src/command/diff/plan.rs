@@ -93,6 +93,7 @@ pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Resu
     let is_request = |object: &Value| matches!(object["kind"].as_str(), Some("ConfigSet" | "PublishRequest"));
     // Checking requests must not need permission to read the ConfigMaps that lie next to them.
     let requires_config_maps = !objects.iter().any(is_request);
+
     for object in objects
         .iter()
         .filter(|object| is_request(object) || object["kind"] == "ConfigMap")
@@ -109,6 +110,7 @@ pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Resu
                 ..options.clone()
             })?),
         };
+
         let mut planned = ObjectPlan {
             kind: text(&object["kind"]).unwrap_or_default(),
             name: text(&object["metadata"]["name"]).unwrap_or_default(),
@@ -125,6 +127,7 @@ pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Resu
             }));
             continue;
         }
+
         match request_for_manifest(connection, object, &mut planned).await? {
             Ok(Some(spec)) => dry_run(connection, &spec, &objects, &mut nodes_by_cluster, &mut planned).await?,
             Ok(None) => {}
@@ -132,6 +135,7 @@ pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Resu
         }
         plans.push(planned);
     }
+
     if plans.is_empty() {
         return Err(FailureKind::NotFound.with_message(
             "the files have no ConfigSet, no PublishRequest and no adopted ConfigMap; -n chooses another namespace",
@@ -162,6 +166,7 @@ async fn request_for_manifest(
     if planned.name.is_empty() {
         return Ok(Err("metadata.name is missing".to_owned()));
     }
+
     let now = crate::change::terms::now();
     let to_request_spec = |spec: &PublishRequestSpec| translate::request_spec(spec).map_err(|error| error.to_string());
     if planned.kind == "PublishRequest" {
@@ -178,6 +183,7 @@ async fn request_for_manifest(
             }
         }));
     }
+
     let stored = connection.find::<ConfigSet>(&planned.name).await?;
     Ok(parse_strict::<ConfigSet>(object).and_then(|set| {
         let written = config_set::classify_write(stored.as_ref(), &set, "", now).map_err(|error| error.to_string())?;
@@ -238,6 +244,7 @@ async fn dry_run(
         }
         return Ok(());
     };
+
     let path = NamespacePath::parse(&namespace.spec.path)
         .map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
     let cluster = &namespace.spec.cluster_ref;
@@ -249,6 +256,7 @@ async fn dry_run(
         Entry::Occupied(known) => known.into_mut(),
         Entry::Vacant(new) => new.insert(NodeConnection::connect(connection, Some(cluster)).await?),
     };
+
     planned.path = Some(path.clone());
     let what = format!("plan {}", planned.name);
     match dry_run_on_nodes(nodes, path, spec, planned.kind == "ConfigSet").await {
@@ -324,10 +332,12 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
             ));
         }
     }
+
     if request.state == RequestState::Published || has_only_permanent_values(&request, spec) {
         planned.notes.clear();
         return;
     }
+
     let terms = translate::terms::describe(request.terms());
     planned
         .notes
@@ -338,10 +348,12 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     planned
         .notes
         .extend(frozen.map(|waiting| format!("Waiting: {}", code_span(&waiting.message))));
+
     planned.effective = inheritance::effective_lines(&request);
     let rules = review.iter().flat_map(|review| &review.unmet_rules);
     planned.approver_rules = rules.map(|rule| rule.message.clone()).collect();
     planned.needs_admin = review.is_some_and(|review| review.needs_admin);
+
     let diff = review.and_then(|review| review.diff.as_ref());
     let heading = request
         .key
@@ -353,6 +365,7 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
             .notes
             .push("A value changes in more places than are shown.".to_owned());
     }
+
     planned.warnings = request.warnings;
     planned.approvals_needed = Some(request.required_approvals);
     planned.impact = request.review.and_then(|review| review.impact);

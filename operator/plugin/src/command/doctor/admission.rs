@@ -36,6 +36,7 @@ async fn probe_with_dry_runs(provider: &KubernetesLoginProvider) -> Vec<Finding>
         Ok(key) => provider.build_object(&key),
         Err(failure) => return vec![Finding::from_failure("webhook", &failure)],
     };
+
     let not_called =
         || Finding::failed("webhook", "the API server does not call the admission webhook").with_fix(REPAIR_HINT);
     match provider.create(&object, &dry_run).await {
@@ -55,6 +56,7 @@ async fn probe_with_dry_runs(provider: &KubernetesLoginProvider) -> Vec<Finding>
             return vec![Finding::skipped("webhook", why)];
         }
     }
+
     // Only the admission policy denies a finalizer, so this probe tests the policy rather than the webhook.
     object.metadata.finalizers = Some(vec!["confman.io/doctor".to_owned()]);
     let policies = match provider.create(&object, &dry_run).await {
@@ -66,6 +68,7 @@ async fn probe_with_dry_runs(provider: &KubernetesLoginProvider) -> Vec<Finding>
             Finding::failed("policies", "the API server does not enforce the admission policies").with_fix(REPAIR_HINT)
         }
     };
+
     vec![
         Finding::ok("webhook", "the API server reaches the admission webhook"),
         policies,

@@ -34,6 +34,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
     let home = operator_namespace.unwrap_or(installation::DEFAULT_NAMESPACE);
     let [operator, admission] = installation::DEPLOYMENTS
         .map(|name| Principal::from_kubernetes_username(&format!("system:serviceaccount:{home}:{name}")));
+
     let reviews =
         needs(objects, &operator, &admission)
             .into_iter()
@@ -55,6 +56,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
             return vec![Finding::from_failure("bindings", &kube_failure("check the roles", &error)).into_warning()];
         }
     };
+
     let findings = missing.into_iter().flatten().map(|(subject, role)| {
         let caveat = match subject.kind {
             _ if subject == operator && operator_namespace.is_none() => ", if that is the operator",
@@ -66,6 +68,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
         Finding::warning("bindings", format!("{subject} lacks {role}{caveat}"))
             .with_fix(format!("a Kubernetes cluster admin runs: {command}"))
     });
+
     let mut findings: Vec<_> = findings.collect();
     if findings.is_empty() {
         findings.push(Finding::ok(
@@ -83,6 +86,7 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal, admission: &Principa
         if spec.projections.iter().any(|it| it.accept_deploys == Some(true)) {
             needs.insert((admission.clone(), DEPLOYS_ROLE), (("create", "configmaps"), None));
         }
+
         let mut need = |role, permission, name| {
             needs.entry((operator.clone(), role)).or_insert((permission, name));
         };
@@ -92,6 +96,7 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal, admission: &Principa
         if let Some(reference) = spec.schema.as_ref().and_then(|it| it.config_map_ref.as_ref()) {
             need(PROJECTOR_ROLE, ("get", "configmaps"), Some(reference.name.clone()));
         }
+
         let rollouts = spec.projections.iter().flat_map(|it| &it.rollout);
         for workload in rollouts.flat_map(|it| &it.stages).flat_map(|it| &it.workloads) {
             need(
@@ -113,6 +118,7 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal, admission: &Principa
                 );
             }
         }
+
         let watched = spec.watch.iter().flat_map(|it| &it.workloads);
         for workload in watched.chain(stages.flat_map(|it| &it.workloads)) {
             need(
@@ -121,6 +127,7 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal, admission: &Principa
                 Some(workload.name.clone()),
             );
         }
+
         for webhook in &spec.webhooks {
             need(
                 SECRET_READER_ROLE,
@@ -128,6 +135,7 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal, admission: &Principa
                 Some(webhook.secret_ref.name.clone()),
             );
         }
+
         for (held, subject) in kubernetes_subjects(object) {
             for (minimum, role) in TEAM_ROLES.into_iter().filter(|(minimum, _)| held >= *minimum) {
                 let proof = match minimum {

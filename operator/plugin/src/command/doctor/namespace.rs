@@ -41,6 +41,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
             "you cannot list ConfigNamespaces",
         )];
     };
+
     if objects.is_empty() && cluster.is_some_and(|it| it.namespace().as_ref() == Some(namespace)) {
         let message = format!("{namespace} holds the cluster; check a team's namespace with -n");
         return vec![Finding::skipped("config-namespaces", message)];
@@ -58,6 +59,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
             .with_fix(fix),
         ];
     }
+
     let mut findings = Vec::new();
     for object in &objects {
         let cluster = cluster.filter(|cluster| refers_to(object, cluster));
@@ -68,6 +70,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         findings.extend(check_drift(object));
         findings.extend(check_values(object));
     }
+
     let recovering: Vec<_> = objects
         .iter()
         .filter(|it| Hold::of(it).is_some())
@@ -77,9 +80,11 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         let message = format!("no ConfigNamespace in {namespace} is stalled or awaits approval");
         findings.push(Finding::ok("config-namespaces", message));
     }
+
     findings.extend(bindings::check(connection, &objects).await);
     findings.extend(Box::pin(argo_cd::check(connection, &objects)).await);
     findings.extend(workloads::check(connection, &objects).await);
+
     let mut sets = connection.list::<ConfigSet>().await.unwrap_or_default();
     // During a hold it is the cluster that is behind, so the advice on drift would be wrong.
     sets.retain(|set| {

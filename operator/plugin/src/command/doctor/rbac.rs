@@ -92,6 +92,7 @@ async fn check_permissions(
                 .await?,
         );
     }
+
     if connection.options.namespace.is_none() && findings.iter().all(|finding| finding.status != Status::Ok) {
         let message = format!(
             "you have no rights in {}, the namespace of your context",
@@ -100,6 +101,7 @@ async fn check_permissions(
         findings
             .push(Finding::warning("namespace", message).with_fix("choose your team's Kubernetes namespace with -n"));
     }
+
     let Some(cluster) = cluster else {
         return Ok(findings);
     };
@@ -112,6 +114,7 @@ async fn check_permissions(
                 .await?,
         );
     }
+
     // The owner has full control anyway, and no review to bypass.
     if ownership::owner(cluster) == Some(caller.to_string().as_str()) {
         return Ok(findings);
@@ -128,6 +131,7 @@ async fn check_permissions(
         let risk = "you may impersonate any user, and so approve your own requests";
         findings.push(Finding::warning("impersonation", risk).with_fix("keep this for break-glass admins"));
     }
+
     Ok(findings)
 }
 

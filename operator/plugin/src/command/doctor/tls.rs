@@ -82,6 +82,7 @@ fn check_readers(lists: &[ReadersView], endpoint: &str, close: &str) -> Finding 
              plain HTTP: {close}"
         ));
     }
+
     if lists.iter().any(|list| list.truncated || list.unreachable_nodes > 0) {
         return Finding::warning(
             CHECK_NAME,
@@ -91,6 +92,7 @@ fn check_readers(lists: &[ReadersView], endpoint: &str, close: &str) -> Finding 
             "once confman_plain_http_reads_total stops growing on every node: {close}"
         ));
     }
+
     let scopes: Vec<_> = lists.iter().map(|list| list.namespace.as_str()).collect();
     if !scopes.contains(&"/") {
         let message = format!(
@@ -99,6 +101,7 @@ fn check_readers(lists: &[ReadersView], endpoint: &str, close: &str) -> Finding 
         );
         return Finding::ok(CHECK_NAME, message);
     }
+
     let message =
         "nobody is left on plain HTTP: the nodes remember no such read, for up to 24 hours or since they started";
     Finding::ok(CHECK_NAME, message).with_fix(format!("close it: {close}"))

@@ -28,6 +28,7 @@ pub(super) async fn run(options: &Options, name: &str, is_confirmed: bool) -> Re
         "warning: backups from before the re-encryption still need the key {name}. Keep a copy of its line for as long as you \
          keep them."
     )));
+
     let report = |is_removed: bool, message: String| {
         let data = json!({"name": name, "removed": is_removed});
         options.output.print(&data, || sanitize(&message) + "\n")
@@ -38,6 +39,7 @@ pub(super) async fn run(options: &Options, name: &str, is_confirmed: bool) -> Re
         );
         return report(false, advice);
     };
+
     let failed =
         |error: kube::Error| kube_failure(&format!("remove the line `{name}:…` from Secret {secret_name}"), &error);
     let mut secret = api.get(&secret_name).await.map_err(failed)?;
@@ -45,6 +47,7 @@ pub(super) async fn run(options: &Options, name: &str, is_confirmed: bool) -> Re
     let missing = || FailureKind::NotFound.with_message(format!("Secret {secret_name} has no entry `{KEYS_ENTRY}`"));
     let entry = entry.ok_or_else(missing)?;
     entry.0 = without_key(&entry.0, name, &current)?;
+
     if !is_confirmed {
         let question = sanitize(&format!("Remove {name} from Secret {secret_name}?"));
         if !confirm(&question, "Keep a copy of the key, then add --yes")? {
@@ -53,6 +56,7 @@ pub(super) async fn run(options: &Options, name: &str, is_confirmed: bool) -> Re
         // The prompt may have been open for long.
         check_unused(&count(&nodes, &NamespacePath::root()).await?, name)?;
     }
+
     // The object has its resource version, so this fails if somebody else has changed it meanwhile.
     let replaced = api.replace(&secret_name, &PostParams::default(), &secret).await;
     replaced.map_err(failed)?;

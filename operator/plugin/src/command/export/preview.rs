@@ -36,6 +36,7 @@ impl Preview<'_> {
             Some(name) => backend.locate(Some(name)).await?.as_namespace()?,
             None => request.namespace.clone(),
         };
+
         // A name can be used again, but an ID always stands for the same values.
         let id = &request.id;
         let values = match self.key {
@@ -49,6 +50,7 @@ impl Preview<'_> {
             }
         };
         let mut values: Vec<_> = values.map_err(|error| self.to_failure(&nodes, &path, &error))?;
+
         if let Some(key) = self.key.filter(|_| values.is_empty()) {
             let message = format!(
                 "{} has no value after {}, or you hold no role there",
@@ -57,8 +59,10 @@ impl Preview<'_> {
             );
             return Err(FailureKind::NotFound.with_message(message));
         }
+
         let marked = Box::pin(add_failures(&nodes, &path, &mut values)).await;
         marked.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
+
         let mut repeated = request.warnings;
         repeated.retain(|warning| warning.code == Warning::FAILED_BEFORE);
         warnings::print_all(&warnings::from_response(&repeated));
