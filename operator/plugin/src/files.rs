@@ -201,6 +201,7 @@ impl Files {
         let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = entries.map_err(|error| read_error(directory, &error))?;
         entries.sort_by_key(std::fs::DirEntry::file_name);
+
         // In a mounted ConfigMap the kubelet stores the files under `..data` and symlinks each key to there. A name
         // that starts with one dot is then a key, not a hidden file.
         let is_volume = directory.join("..data").is_dir();
@@ -212,6 +213,7 @@ impl Files {
             if is_volume && name.starts_with("..") {
                 continue;
             }
+
             let is_hidden = name.starts_with('.') && !is_volume;
             let names = [parents, &[name]].concat();
             let key = names.join(self.flatten.as_deref().unwrap_or_default());
@@ -239,6 +241,7 @@ impl Files {
                 let why = format!("it is {MAX_DIRECTORY_DEPTH} directories deep");
                 return Err(read_error(&path, &why));
             }
+
             if files.len() > limits::MAX_KEYS {
                 let why = format!("it has more than {} files", limits::MAX_KEYS);
                 return Err(read_error(directory, &why));

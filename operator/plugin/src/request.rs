@@ -231,6 +231,7 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
             object.name_any()
         ))
     };
+
     let claimed = object.status.as_ref().and_then(|status| status.digest.as_deref());
     let Some(claimed) = claimed else {
         return Err(FailureKind::Timeout.with_message(format!(
@@ -239,16 +240,19 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
         )));
     };
     let claimed = Digest::parse(claimed).map_err(|error| integrity_error(format!("status.digest: {error}")))?;
+
     let spec = translate::request_spec(&object.spec).map_err(|error| integrity_error(error.to_string()))?;
     let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| integrity_error(error.to_string()))?;
     let requested_by = object.spec.requested_by.as_ref();
     let Some(Ok(cluster_id)) = requested_by.map(|by| ClusterId::parse(&by.cluster_id)) else {
         return Err(integrity_error("it does not say which cluster it is for".to_owned()));
     };
+
     let changes: Vec<KeyChange> = spec.changes().collect();
     if changes.iter().any(|change| change.to_version.is_some()) {
         return Ok(DigestCheck::Unverifiable);
     }
+
     let terms = translate::terms::effective_terms(object).map_err(|error| integrity_error(error.to_string()))?;
     let digest_on = |change: &KeyChange, base_version| {
         content_digest(&KeyChangeContent {
@@ -261,6 +265,7 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
             to_version: None,
         })
     };
+
     let checked = if let [only] = changes.as_slice() {
         // The base version is part of the digest but not of the object, so search for it.
         (0..=MAX_BASE_VERSION)

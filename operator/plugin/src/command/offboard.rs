@@ -53,10 +53,12 @@ pub(crate) async fn run(connection: &Connection, args: &Offboard) -> Result<(), 
     if writes && connection.options.output.is_machine_readable() {
         return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
     }
+
     let (mut team, nodes) = Box::pin(observe::connect(connection, &args.path, args.name.as_deref())).await?;
     if args.approve {
         team.cleanup_refusal = Box::pin(cleanup_refusal(connection, &nodes, &team)).await?;
     }
+
     let state = Box::pin(observe::state(connection, &nodes, &team)).await?;
     if !plan::has_traces(&team, &state) {
         let message = format!(
@@ -77,14 +79,17 @@ pub(crate) async fn run(connection: &Connection, args: &Offboard) -> Result<(), 
         print_notice(&format!("{message}; nothing was changed"));
         return Ok(());
     }
+
     checks::require_settled(&team, &state)?;
     let readers = Box::pin(observe::http_readers(&nodes, &team)).await;
     for warning in checks::warnings(&team, &state, &readers) {
         print_notice(&sanitize(&format!("warning: {warning}")));
     }
+
     if !writes {
         return print::preview(connection, &team, &state);
     }
+
     let mode = if args.approve {
         apply::Mode::Approve
     } else {

@@ -80,12 +80,15 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     if writes && connection.options.output.is_machine_readable() {
         return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
     }
+
     if args.apply {
         Box::pin(startup::wait(connection, args.pod_timeout())).await?;
     }
+
     let (mut input, mut state) = Box::pin(read(connection, args)).await?;
     let mut notes = checks::check_input(&input, &state)?;
     let mut plan = planner::plan(&input, &state)?;
+
     if let Some((own, note)) = own_path::offer(&input, &state, &plan) {
         print_notice(&sanitize(&note));
         if !input.is_unreviewed
@@ -97,20 +100,24 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
             plan = planner::plan(&input, &state)?;
         }
     }
+
     if choose_deploys(connection, &state, &plan.undecided_maps)? {
         input.args.accept_deploys = Some(true);
         plan = planner::plan(&input, &state)?;
     }
+
     if !writes && state.origin.is_none() {
         let sets = Box::pin(observe::visible_config_sets(connection)).await?;
         rebuild::add_config_sets(&input, &sets, &mut plan)?;
         approvers::add_manifests(&input, &state, &mut plan)?;
     }
+
     notes.extend(plan.notes.iter().cloned());
     notes.extend(canary::limits(&input, &state, &plan));
     for note in notes {
         print_notice(&sanitize(&format!("note: {note}")));
     }
+
     if writes {
         Box::pin(apply::run(connection, &input)).await
     } else {

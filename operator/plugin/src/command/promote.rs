@@ -76,6 +76,7 @@ async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Resu
         }
         None => Box::pin(values::select(&sides, &args.keys, &args.change_set)).await?,
     };
+
     let (context, to, wait) = (&sides.to_context, &sides.to, args.change_set.wait);
     let target = sanitize(&context.label(to));
     if selection.changes.is_empty() {
@@ -85,11 +86,13 @@ async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Resu
         }
         return Ok(());
     }
+
     let mut request_args = args.change_set.to_request_args(None);
     let given = request_args.reason.take();
     request_args.reason = Some(Box::pin(full_reason(args, &sides, &selection, given)).await?);
     let preview = Box::pin(render_preview(&sides, &selection, &request_args)).await?;
     let proposal = Proposal::Values(to, &selection.changes);
+
     if args.dry_run {
         options.output.print_aside(&preview)?;
         let plan = context
@@ -101,12 +104,14 @@ async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Resu
         print_notice("This was a dry run; nothing was submitted");
         return options.output.print(&plan, String::new);
     }
+
     // Scripts read the new request from standard output.
     print_notice(preview.trim_end());
     let is_interactive = can_prompt() && !options.output.is_machine_readable();
     if is_interactive && !args.yes && !confirm(&format!("Submit this change to {target}?"), "Add --yes")? {
         return Err(FailureKind::Rejected.with_message("nothing was submitted"));
     }
+
     context
         .run(context.backend.submit(options, &proposal, &request_args, wait))
         .await

@@ -154,6 +154,7 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
         | Rollout::Retry(Retry { decision, .. })
         | Rollout::Abort(decision) => Some(decision.name.as_str()),
     };
+
     let (nodes, location) = Box::pin(backend::connect_to_location(options, name)).await?;
     let path = location.as_namespace()?;
     if let (Rollout::Status(_), Some(name)) = (command, object_name(&location))
@@ -161,6 +162,7 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
     {
         print_notice(&text);
     }
+
     let mut view = match nodes.client.rollout(&path).await {
         Ok(view) => view,
         Err(error) if error.is_not_found() && name.is_none() && location.object.is_none() => {
@@ -177,18 +179,22 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
             return legacy::print(options, &object.ok_or(failure)?, !matches!(command, Rollout::Status(_)));
         }
     };
+
     if view.namespace != path {
         print_notice(&format!("{path} inherits the rollout of {}.", view.namespace));
     }
+
     let target = object_name(&location).unwrap_or(path.as_str());
     if let Some(body) = command.to_body(&view)? {
         view = Box::pin(decide(options, &nodes, &view, body, target)).await?;
     }
+
     // Nodes before 0.5.0 list no actions, but newer ones list none for a viewer either. To tell them apart, call a
     // route that the older nodes lack.
     let has_legacy_nodes = view.actions.is_empty()
         && !view.changes.is_empty()
         && nodes.client.now().await.is_err_and(|error| error.is_not_found());
+
     let report = Report {
         has_legacy_nodes,
         view: &view,

@@ -137,11 +137,13 @@ async fn collect_changes(
         let Ok(listed) = Box::pin(standby::list_with_details(&nodes, None)).await else {
             continue;
         };
+
         report.now.extend(Box::pin(now::fetch(&nodes, health.is_some())).await);
         report.standby.extend(listed);
         report
             .erasures
             .extend(Box::pin(erasure::list_open(&nodes, false)).await);
+
         let own = namespaces.iter().filter(|it| refers_to(it, object));
         let paths: Vec<_> = own.filter_map(|it| NamespacePath::parse(&it.spec.path).ok()).collect();
         let waits = join_all(paths.iter().map(|path| waiting::for_readers(&nodes, path, None))).await;
@@ -150,10 +152,12 @@ async fn collect_changes(
             .waiting
             .extend(waits.into_iter().flatten().collect::<BTreeSet<_>>());
     }
+
     for namespace in namespaces {
         let waits = waiting::for_namespace(namespace, requests, &report.waiting);
         report.waiting.extend(waits);
     }
+
     for request in requests {
         if let Some(end) = crate::request::outcome::expires_at(request).filter(|end| *end > terms::now()) {
             let target = format_target(&request.spec.namespace_ref.name, request);
@@ -166,6 +170,7 @@ async fn collect_changes(
             report.standby_requests.push(request.clone());
         }
     }
+
     report
 }
 
@@ -196,6 +201,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
     let mut parts = Vec::new();
     parts.extend(render_holds(&status.held));
     parts.extend(deploys::render(status.namespaces.iter().flat_map(deploys::of)));
+
     // The objects have newer news of their own deploys than the nodes.
     let has_object = |item: &NowItem| {
         status
@@ -206,6 +212,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
     let mut items = status.changes.now.clone();
     items.retain(|item| item.kind != NowKind::Deploy || !has_object(item));
     parts.extend(now::render(&items, true));
+
     for cluster in &status.clusters {
         parts.push(cluster_table(&cluster.object));
         parts.push(node_table(cluster));
@@ -215,6 +222,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
     if !status.namespaces.is_empty() {
         parts.push(namespace_table(&status.namespaces));
     }
+
     let changes = &status.changes;
     if !status.open_requests.is_empty() {
         parts.push(format_object_table(&status.open_requests, now));
@@ -227,6 +235,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
     if !changes.erasures.is_empty() {
         parts.push(format_response_table(&changes.erasures));
     }
+
     for (heading, notes) in [
         ("Published, but not everywhere yet:", &changes.waiting),
         ("Temporary:", &changes.expiring),
@@ -236,6 +245,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
             parts.push(format!("{WARNING}{heading}{WARNING:#}\n  {}\n", lines.join("\n  ")));
         }
     }
+
     if !changes.standby.is_empty() {
         parts.push(standby::format_table(&changes.standby));
     }
@@ -245,6 +255,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
             format_object_table(&changes.standby_requests, now)
         ));
     }
+
     parts.join("\n")
 }
 

@@ -50,6 +50,7 @@ fn render(caller: &WhoamiView) -> String {
         CredentialKind::Nothing => "none",
         CredentialKind::Unknown => "unknown",
     };
+
     let login = (caller.login != caller.principal).then(|| caller.login.to_string());
     let groups: Vec<_> = caller.groups.iter().map(ToString::to_string).collect();
     let groups = if caller.groups_overage {
@@ -57,6 +58,7 @@ fn render(caller: &WhoamiView) -> String {
     } else {
         groups.join(", ")
     };
+
     let mut parts = vec![format_fields([
         ("Subject", caller.principal.to_string()),
         ("Login", login.unwrap_or_default()),
@@ -64,6 +66,7 @@ fn render(caller: &WhoamiView) -> String {
         ("Groups", groups),
         ("Credential", credential.to_owned()),
     ])];
+
     parts.push(if caller.roles.is_empty() {
         sanitize(&format!(
             "No roles. An admin grants one by adding {} to spec.roles of a ConfigNamespace.\n",
@@ -76,6 +79,7 @@ fn render(caller: &WhoamiView) -> String {
         }
         table.to_string()
     });
+
     let reason = caller.not_a_person_because.as_deref();
     parts.extend(reason.map(|reason| format!("You cannot approve: {}\n", sanitize(reason.trim_end()))));
     parts.extend(caller.cluster_owner.as_ref().map(ownership::render_notice));

@@ -75,6 +75,7 @@ pub(crate) async fn print(
     write(&format_fields([("Machines", format_machine_reviews(&request.steps))]))?;
     let erased = request.erasure.iter().flat_map(|it| &it.erased_keys);
     write(&format_fields([("Erased values", shown_keys(erased))]))?;
+
     if !request.state.is_final()
         && let Ok(readers) = client
             .readers(&request.namespace, ReaderScope::Request(id.as_str()))
@@ -82,15 +83,18 @@ pub(crate) async fn print(
     {
         write(&format_fields([("Readers", format_readers(&readers))]))?;
     }
+
     let own = request.review.as_ref().and_then(|review| review.own_approval);
     let own = own.filter(|_| shown != Comments::BeforeClosing);
     if let Some(own) = own.filter(|_| request.state == RequestState::PendingReview && nodes.reviews_as_caller()) {
         write(&format_fields([("Your approval", format_own_approval(own))]))?;
     }
+
     if shown == Comments::All {
         write(&carriers::render(nodes, carriers::of_request(request)))?;
         write(&format_decisions(&request.steps))?;
     }
+
     let has_revisions = request.resubmits.is_some() || request.revised_by.is_some();
     let mut listed = Vec::new();
     let comments = if has_revisions && let Ok(revisions) = client.list_revisions(id).await {
@@ -118,6 +122,7 @@ fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
             "{number}. {}, {state}",
             request_name(&revision.id, revision.name.as_deref())
         ));
+
         for step in revision.steps.iter().filter(|_| is_other) {
             lines.push(format!(
                 "   {:?} by {}, {}",
@@ -129,6 +134,7 @@ fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
             lines.extend(comment.map(|line| format!("   > {line}")));
         }
     }
+
     let mut changes = Vec::new();
     if let Some(since) = &view.since {
         let seen = if since.seen { ", your last look" } else { "" };
@@ -143,6 +149,7 @@ fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
         let diffs = since.keys.iter();
         changes.extend(diffs.map(|it| format!("@ {}\n{}", it.key.shown(), render_full(&it.diff).trim_end())));
     }
+
     format_fields([("Revisions", lines.join("\n")), ("Changed since", changes.join("\n"))])
 }
 

@@ -182,6 +182,7 @@ pub(crate) async fn await_end(
         limit: None,
         cursor: None,
     };
+
     with_progress(Some(timeout), hint, async |progress| {
         progress.update(format!("{} is being carried out", request.id));
         loop {
@@ -195,6 +196,7 @@ pub(crate) async fn await_end(
             let end = newest.await.ok().and_then(|mut page| page.items.pop());
             let index = end.as_ref().map_or(0, |end| end.event.position.index);
             let comment = end.map(|end| end.event.comment.unwrap_or_default());
+
             match (check_purge(nodes, index).await, comment) {
                 (Purge::Done, Some(comment)) => return Ok(comment),
                 (Purge::Unknown(why), Some(comment)) => {
@@ -209,6 +211,7 @@ pub(crate) async fn await_end(
                 }
                 (Purge::Done | Purge::Unknown(_), None) => {}
             }
+
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     })

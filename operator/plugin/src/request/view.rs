@@ -357,9 +357,11 @@ pub(crate) fn status_line(request: &PublishRequestView) -> String {
         .map(|until| format!("; it can be undone until {until}"));
     let end = request.temporary.as_ref().and_then(|it| it.expires_at);
     let undo = standby::expiry_clause(end) + &undo.unwrap_or_default();
+
     match (request.state, request.published_version) {
         _ if let Some(why) = outdated_reason(request) => format!("{name}: outdated; {why}"),
         _ if is_already_live(request) => format!("{name}: every key is already as requested, so nothing has changed"),
+
         (RequestState::PendingReview, _) => format!("{name}: {}", response_approvals(request, " approvals")),
         (RequestState::Approved, _) if let Some(switch) = request.standby => {
             standby::available_message(name, switch.as_str(), &KUBECTL_CONFMAN.to_string())
@@ -370,6 +372,7 @@ pub(crate) fn status_line(request: &PublishRequestView) -> String {
         (RequestState::Approved, _) => {
             format!("{name}: {cleared}. A reviewer can publish it: {KUBECTL_CONFMAN} publish {name}")
         }
+
         (RequestState::Published, _) if erasure::body_of(request).is_some() => format!("{name}: {cleared}"),
         (RequestState::Published, _) if let Some(undone) = response_undo_summary(request) => {
             format!("{name}: {undone}")
@@ -378,6 +381,7 @@ pub(crate) fn status_line(request: &PublishRequestView) -> String {
             format!("{name}: published as version {version}{undo}")
         }
         (RequestState::Published, _) => format!("{name}: published{undo}"),
+
         (RequestState::Unknown, _) => format!("{name}: in a state that this plugin does not know; upgrade it"),
         (RequestState::Rejected, _) if let Some(step) = request.steps.last().filter(|step| step.machine) => {
             let reason = excerpt(step.comment.as_deref().unwrap_or("it gave no reason"), 200);

@@ -115,9 +115,11 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
             ));
         }
     };
+
     if view.is_watch {
         return None;
     }
+
     let name = match view.unstaged.as_slice() {
         [] => name,
         unstaged => format!("{name} is live for {}, and for the others", comma_separated(unstaged)),
@@ -131,6 +133,7 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
         let state = if is_queued { "queued" } else { "rolling out" };
         return Some(format!("{name} is {state}: {why}"));
     }
+
     let promote = format!("{KUBECTL_CONFMAN} rollout promote {target}");
     let Some(attempt) = &view.attempt else {
         let blocked = view.blocked.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
@@ -140,10 +143,12 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
             format!("{name} waits for its rollout to start{blocked}. A reviewer can start it: {promote}")
         });
     };
+
     let phase = attempt.stage.as_deref().map_or_else(|| "the bake".to_owned(), soak_in);
     let running = view.changes.iter();
     let running = running.filter(|it| matches!(it.state, RolloutChangeState::RollingOut | RolloutChangeState::Baking));
     let owner = comma_separated(running.map(RolloutChangeView::name));
+
     let (end, who) = if attempt.is_urgent && attempt.stage.is_some() {
         ("which is brief".to_owned(), "After that, a reviewer can move on")
     } else if attempt.has_soaked {
@@ -156,6 +161,7 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     } else {
         (describe_end(attempt.ends_at), "Two reviewers can skip it")
     };
+
     Some(if is_queued {
         format!("{name} is queued behind {owner}: it waits for {phase}, {end}. {URGENT_ADVICE}. {who}: {promote}")
     } else {

@@ -123,10 +123,12 @@ impl Run<'_> {
         let user = KubernetesUser::current(connection).await?;
         let mut may_approve = self.mode == Mode::Approve;
         let mut waiting_since = Instant::now();
+
         while waiting_since.elapsed() <= self.timeout {
             let state = Box::pin(observe::state(connection, self.nodes, team)).await?;
             checks::require_settled(team, &state)?;
             self.require_same_values(initial, &state)?;
+
             match next_step(team, &state, &user) {
                 Step::Submit(_) if self.mode == Mode::Approve => {
                     let command = team.command("--apply");
@@ -138,6 +140,7 @@ impl Run<'_> {
                     let written = output::on_stderr(Box::pin(write_all(connection, &[write]))).await;
                     written.map_err(|failure| self.unfinished(failure.kind, &failure.message))?;
                 }
+
                 Step::Approve(approval) if may_approve && approval.is_own => {
                     return Err(self.unfinished(
                         FailureKind::Rejected,
@@ -153,6 +156,7 @@ impl Run<'_> {
                     Box::pin(self.bind_approvers(&state)).await?;
                     return self.hand_over(&state, &format!("Waiting for approval:\n  {}", approval.description));
                 }
+
                 Step::HandBack(refusal) => {
                     return Err(refusal.with_advice(&format!(
                         "Your part is done. Changes now get no canary, and Confman still writes the ConfigMaps.\nA \
@@ -162,6 +166,7 @@ impl Run<'_> {
                 }
                 Step::Held(why) => return self.hand_over(&state, &why),
                 Step::Stalled(why) => return Err(self.unfinished(FailureKind::Rejected, &why)),
+
                 Step::DeleteObjects => {
                     let deleted = Box::pin(self.delete_all(&plan::delete_objects(&state))).await;
                     deleted.map_err(|failure| self.unfinished(failure.kind, &failure.message))?;
@@ -179,8 +184,10 @@ impl Run<'_> {
                 }
                 Step::WaitForOperator => {}
             }
+
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+
         let why = format!(
             "ConfigNamespace {} is waiting for the cluster; `{KUBECTL_CONFMAN} doctor` may say why",
             team.name

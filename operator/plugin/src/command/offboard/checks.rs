@@ -50,6 +50,7 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
         .as_ref()
         .and_then(|object| object.status.as_ref());
     let is_unaccepted = state.config_namespace.is_some() && status.is_none_or(|status| status.revision.is_none());
+
     if !state.stored.exists && !is_unaccepted {
         return vec![format!(
             "The nodes do not show you {path}. Check the path and your roles:\n  {KUBECTL_CONFMAN} whoami"
@@ -61,6 +62,7 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
                       again as it was, then run this again";
         return Vec::from_iter(has_own_rollout.then(|| advice.to_owned()));
     }
+
     let mut found = rollout.map(|view| unfinished_changes(team, view)).unwrap_or_default();
     let follow = format!("{KUBECTL_CONFMAN} rollout status {path}");
     if !found.is_empty() || status.is_some_and(has_unfinished_projection) {
@@ -71,6 +73,7 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
     if rollout.is_some_and(is_returning) || status.is_some_and(is_updating_pods) {
         found.push(format!("Pods are still being updated. To follow that:\n  {follow}"));
     }
+
     if !state.stored.temporary_keys.is_empty() {
         found.push(format!(
             "A temporary change of {} is active, and would stay for good. Wait for its end, or end it with the command \
@@ -79,6 +82,8 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
         ));
     }
     found.extend(state.config_maps.iter().filter_map(|map| unfinished_deploy(team, map)));
+
+    // A ConfigMap may lag behind an unfinished change, so its values are compared only if none was found.
     let expects_published_values = found.is_empty();
     for map in &state.config_maps {
         let name = map.name_any();
@@ -100,6 +105,7 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
             ));
         }
     }
+
     found
 }
 
@@ -201,6 +207,7 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
     for map in &state.config_maps {
         found.extend(config_map_warnings(team, state, map));
     }
+
     let sets = state.config_sets.iter().filter(|set| is_applied_by_gitops(*set));
     let mut deployed: Vec<_> = sets.map(|set| format!("ConfigSet {}", set.name_any())).collect();
     if state.config_namespace.as_ref().is_some_and(is_applied_by_gitops) {
@@ -211,6 +218,7 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
             "Helm, Argo CD or Flux applies {object}, and brings it back. Suspend the sync until it has left Git"
         ));
     }
+
     if !readers.is_empty() {
         found.push(format!(
             "{} read over HTTP in the last 24 hours. Viewers, ServiceAccounts and API keys keep their access, and get \
@@ -223,6 +231,7 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
             "ConfigMap {name} stays for the HTTP readers, but gets a new CA only while a ConfigNamespace is here"
         ));
     }
+
     if let Some(why) = plan::reason_to_keep_roles(state) {
         found.push(format!("the team's roles stay, because {why}"));
     }
@@ -234,11 +243,13 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
             patch.command()
         ));
     }
+
     for name in state.copies.iter().map(ConfigMap::name_any) {
         if state.used_config_maps.contains(&name) {
             found.push(used_copy_warning(team, state, &name));
         }
     }
+
     found
 }
 

@@ -191,6 +191,7 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
     };
     let stored = Box::pin(read_from_nodes(nodes, &team.path)).await?;
     let mut state = State::new(Box::pin(connection.select_cluster(Some(&team.cluster))).await?, stored);
+
     for object in connection.list::<ConfigNamespace>().await? {
         if object.name_any() == team.name
             && object.spec.path == team.path.as_str()
@@ -201,10 +202,12 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
             state.neighbours.push(object);
         }
     }
+
     // The marks hold only a name, which may be that of another path's object.
     if state.neighbours.iter().any(|object| object.name_any() == team.name) {
         return Ok(state);
     }
+
     for map in maps {
         if owner_of(&map) == Some(team.name.as_str()) {
             state.add_config_map(map);
@@ -212,16 +215,19 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
             state.ca_copies.push(map);
         }
     }
+
     state.config_sets = connection.list().await?;
     state.config_sets.retain(|set| set.spec.namespace_ref.name == team.name);
     if team.cleanup_refusal.is_some() {
         return Ok(state);
     }
+
     state.bindings = connection.list().await?;
     for name in team.role_names() {
         state.roles.extend(connection.find::<Role>(&name).await?);
     }
     Box::pin(read_workloads(connection, team, &mut state)).await?;
+
     let namespaces = Api::<Namespace>::all(connection.client.clone());
     let found = namespaces.get(&team.namespace).await;
     let found = found.map_err(|error| kube_failure(&format!("read namespace {}", team.namespace), &error))?;

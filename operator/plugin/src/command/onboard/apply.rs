@@ -29,6 +29,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
     let (mut approved_digests, mut replaced) = (BTreeSet::new(), None::<BTreeSet<String>>);
     let (mut may_label, mut may_prepare) = (true, input.args.apply && !input.is_unreviewed);
     let (mut unstalled_at, mut done_at) = (Instant::now(), None::<Instant>);
+
     loop {
         let state = Box::pin(observe::state(connection, input)).await?;
         let plan = planner::plan(input, &state)?;
@@ -36,24 +37,30 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
         if input.args.approve && !writes.is_empty() {
             return Err(checks::not_submitted(input));
         }
+
         if may_renew_stamp {
             writes.extend(checks::renew_stamp(input, &state, &plan)?.map(Write::Patch));
         }
+
         // The label follows the setup, so that a refused onboarding leaves none behind.
         if may_label && plan.labels_namespace && writes.is_empty() {
             may_label = false;
             has_written |= Box::pin(pod_admission::label_namespace(connection)).await?;
             continue;
         }
+
         let (mut kind, mut message) = (FailureKind::Timeout, "the objects keep changing".to_owned());
         if writes.is_empty() {
             let step = next_step(input, &state, &plan);
+
+            // Before the run ends, it does for the approver what they may not be allowed to do.
             let is_last = matches!(step, Step::Approve(_) | Step::Held(_)) || (step == Step::Done && has_written);
             if may_prepare && is_last && waiting_since.elapsed() <= input.args.pod_timeout() {
                 progress = Progress::default();
                 may_prepare = !Box::pin(prepare_approval(connection, input, &state, &plan)).await?;
                 continue;
             }
+
             match step {
                 Step::Done
                     if let Some(why) = protection::find_no_canary(input, &state, &plan)
@@ -67,6 +74,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                     return say(&mut progress, &text);
                 }
                 Step::Held(why) => return say(&mut progress, &held_message(input, &why)),
+
                 Step::Approve(approval) if input.args.approve && approval.is_own => {
                     let waiting = approvals_message(input, &state, &plan, &approval);
                     let message = format!("you submitted this, so you cannot approve it.\n{}", waiting.trim_end());
@@ -82,6 +90,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                 Step::Approve(approval) => {
                     return say(&mut progress, &approvals_message(input, &state, &plan, &approval));
                 }
+
                 Step::Repair => writes.extend(plan.repairs.iter().cloned().map(Write::Patch)),
                 Step::CleanUp => writes.clone_from(&plan.cleanup),
                 Step::Switch => {
@@ -90,12 +99,14 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                         replaced.get_or_insert_default().extend(plan.sources.iter().cloned());
                     }
                 }
+
                 Step::Stalled(why) if !has_written => return Err(FailureKind::Rejected.with_message(why)),
                 // The status may predate the fix that this run has just written.
                 Step::Stalled(why) => (kind, message) = (FailureKind::Rejected, why),
                 Step::Wait(what) => message = what,
             }
         }
+
         if writes.is_empty() {
             progress.update(sanitize(&message));
         } else {
@@ -105,6 +116,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
             may_renew_stamp &= !Box::pin(write_or_advise(connection, &writes, advice.as_deref())).await?;
             has_written = true;
         }
+
         if kind == FailureKind::Timeout {
             unstalled_at = Instant::now();
         }

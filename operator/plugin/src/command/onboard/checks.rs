@@ -34,16 +34,19 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
         None if input.args.approve => return Err(not_submitted(input)),
         Some(_) | None => {}
     }
+
     state
         .cluster
         .iter()
         .try_for_each(|cluster| check_groups(input, cluster))?;
+
     // Once the nodes have accepted the object, the path is its own.
     let status = state.config_namespace.as_ref().and_then(|it| it.status.as_ref());
     if status.is_none_or(|status| status.revision.is_none() && status.governance.is_none()) {
         let mut existing_paths = input.existing_paths.iter();
         existing_paths.try_for_each(|existing| check_existing_path(input, state, existing))?;
     }
+
     let notes = state.cluster.as_ref().map(|cluster| check_delegations(input, cluster));
     let mut notes = notes.transpose()?.unwrap_or_default();
     if state.config_namespace.is_none() && !input.args.has_reviewers() && !input.is_unreviewed {
@@ -63,6 +66,7 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
             input.namespace
         ));
     }
+
     Ok(notes)
 }
 

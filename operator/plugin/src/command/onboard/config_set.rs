@@ -37,6 +37,7 @@ pub(super) fn desired(
     if let Some(first) = &state.config_set {
         require_own(input, first)?;
     }
+
     let (mut listed, mut usable) = (BTreeMap::new(), None);
     for (stored, _) in state.config_sets().filter(|(it, _)| input.fills(it)) {
         listed.extend(listed_values(&stored.spec)?);
@@ -45,6 +46,7 @@ pub(super) fn desired(
         }
     }
     require_same_values(input, state, sources, &listed)?;
+
     let has_new_keys = sources.entries.keys().any(|key| !listed.contains_key(*key));
     let first = state.config_set.as_ref();
     let mut set = if let Some(stored) = usable.or(first.filter(|_| !has_new_keys)) {
@@ -54,6 +56,7 @@ pub(super) fn desired(
         notes.extend(first.filter(|it| !is_timed(it)).map(|it| drift_note(it, &name)));
         empty(input, state, &name, notes)
     };
+
     let missing = sources.entries.iter().filter(|(key, _)| !listed.contains_key(**key));
     let mut files = Vec::new();
     // Values are copied verbatim. The importer only checks them, since it would strip a byte-order mark.
@@ -68,6 +71,7 @@ pub(super) fn desired(
             set.spec.binary_values.insert((*key).to_owned(), STANDARD.encode(bytes));
         }
     }
+
     if !files.is_empty() {
         check_entries(input, &files, notes)?;
         let added: Vec<_> = sources
@@ -88,6 +92,7 @@ pub(super) fn desired(
         }
         set.spec.reason = Some(move_reason(workload));
     }
+
     Ok(set)
 }
 

@@ -23,6 +23,7 @@ pub(super) fn let_deploys_pass(
     let Some(above) = nearest.filter(|_| has_feature(state, Feature::UnreviewedRequests)) else {
         return;
     };
+
     let path = &input.args.path;
     if state.config_namespace.is_none() {
         if input.must_protect_inherited {
@@ -32,6 +33,7 @@ pub(super) fn let_deploys_pass(
             ));
             return;
         }
+
         let delay = if deploying.is_some() && awaits_approval(input, state) {
             ". Until that is approved, they are denied"
         } else {
@@ -43,6 +45,7 @@ pub(super) fn let_deploys_pass(
         ));
         desired.spec.workflow.get_or_insert_default().protect_inherited = Some(false);
     }
+
     if desired
         .spec
         .workflow

@@ -140,11 +140,13 @@ impl State {
 pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Input, Failure> {
     require_namespace(connection).await?;
     let user = KubernetesUser::current(connection).await?;
+
     let all = Api::<ConfigNamespace>::all(connection.client.clone());
     let objects = match all.list(&ListParams::default()).await {
         Ok(list) => list.items,
         Err(_) => connection.list().await?,
     };
+
     let reference = cluster_of_reader(connection, args, &objects);
     let cluster = connection.select_cluster(reference.as_ref()).await;
     let home = match (&cluster, reference) {
@@ -154,6 +156,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         }
         (Err(failure), _) => return Err(failure.clone()),
     };
+
     let objects = objects.iter().filter(|object| cluster_of(object) == home);
     let declared = objects.filter_map(|object| {
         Some(ExistingPath {
@@ -163,14 +166,17 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         })
     });
     let mut existing_paths: Vec<_> = declared.collect();
+
     let name = choose_name(args, &connection.namespace, &existing_paths)?;
     let owner = Some((connection.namespace.clone(), name.clone()));
     let is_declared = existing_paths.iter().any(|it| it.owner == owner);
+
     let is_root_admin = cluster
         .as_ref()
         .is_ok_and(|it| user.is_among(&it.spec.all_root_admins()));
     let is_unreviewed = is_root_admin && !args.approve && cluster.as_ref().is_ok_and(is_review_off);
     let mut admin_paths = Vec::from_iter(is_root_admin.then(NamespacePath::root));
+
     let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));
     let (mut permanent_keys, mut must_protect_inherited, mut deploying_ancestor) = (Vec::new(), false, None);
     let stored = match cluster {
@@ -197,6 +203,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         Err(_) if args.approve => undo_window = None,
         Err(_) => print_notice("note: the nodes cannot be read, so the path may already be in use over HTTP"),
     }
+
     Ok(Input {
         args: args.clone(),
         namespace: connection.namespace.clone(),
@@ -260,12 +267,14 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         config_namespace: connection.find(&input.name).await?,
         ..State::default()
     };
+
     for (role, _) in bindings::subjects_by_role(input, &[]) {
         match connection.find::<RoleBinding>(role).await {
             Err(failure) if !input.args.binds_roles() && failure.is_forbidden() => {}
             found => state.bindings.extend(found?),
         }
     }
+
     let Some(wanted) = input.args.workload() else {
         return Ok(state);
     };
@@ -276,6 +285,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     if input.args.approve {
         state.consumers.ignore_forbidden();
     }
+
     let mut names = BTreeSet::<String>::new();
     if input.args.reader {
         names.extend(state.connection().and_then(|it| it.ca_config_map.clone()));
@@ -295,6 +305,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         let used = workload.config_maps().into_iter();
         names.extend(used.map(|it| it.name).chain([input.projection_name()]));
     }
+
     // Kubernetes does not validate the name of a volume's ConfigMap, and an invalid one must not reach a URL.
     for name in names.into_iter().filter(|name| parse_name(name).is_ok()) {
         let found = match connection.find::<ConfigMap>(&name).await {
@@ -308,6 +319,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
             state.config_maps.insert(name, found);
         }
     }
+
     state.origin = Box::pin(Origin::read(connection, input, &state)).await?.map(Box::new);
     Ok(state)
 }
@@ -448,6 +460,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
     let caller = nodes.whoami().await?;
     let listed = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
     let listed = listed.map_err(|error| nodes.to_failure("list the config namespaces", &error))?;
+
     let (mut live_digests, mut permanent_keys) = (BTreeMap::new(), Vec::new());
     if args.workload().is_some() && !args.reader && listed.iter().any(|view| view.path == args.path) {
         let view = EffectiveView::from_nodes(&nodes, args.path.clone()).await?;
@@ -455,27 +468,33 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         let permanent = Box::pin(view.into_permanent()).await?;
         permanent_keys.extend(permanent.own_values().map(|live| live.key.to_string()));
     }
+
     let lineage = listed.iter().filter(|view| is_within(&args.path, &view.path));
     // The effective settings also cover the ancestors that the user cannot read.
     let mut effective = lineage.clone().filter_map(|view| view.effective.as_ref());
     let must_protect_inherited = effective.any(|it| it.workflow.protect_inherited == Some(true));
+
+    // The window starts from the longest default on the way to the root, and the shortest limit caps it.
     let workflows: Vec<_> = lineage.filter_map(|view| view.settings.governance.workflow).collect();
     let defaults = workflows.iter().filter_map(|it| it.default_undo_window);
     let limits = workflows.iter().filter_map(|it| it.max_undo_window);
     let window = limits.fold(defaults.fold(MIN_UNDO_WINDOW, Ord::max), Ord::min);
     let undo_window = (window >= MIN_UNDO_WINDOW).then_some(window);
+
     let deploying_ancestor = find_deploying_ancestor(&listed, &args.path);
     let existing = listed.into_iter().map(|view| ExistingPath {
         path: view.path,
         owner: view.managed_by.map(|claim| (claim.kubernetes_namespace, claim.name)),
         is_offboarded: has_only_projection_settings(&view.settings),
     });
+
     // Objects are stamped with the Kubernetes user, so the roles of an API key do not count.
     let is_own = matches!(
         caller.credential,
         CredentialKind::KubernetesLogin | CredentialKind::BearerToken
     );
     let grants = caller.roles.into_iter().filter(|it| is_own && it.role == Role::Admin);
+
     Ok(Stored {
         paths: existing.collect(),
         admin_paths: grants.map(|it| it.namespace).collect(),

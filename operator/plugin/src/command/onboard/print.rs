@@ -142,6 +142,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         let text = format!("A root admin delegates {path} to {namespace} in spec.delegations of the ConfmanCluster:");
         steps.push((text, vec![patch.command()]));
     }
+
     let is_declared = state.config_namespace.as_ref().is_some_and(Governed::is_applied);
     let is_pending = state
         .cluster
@@ -152,6 +153,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         let approve = format!("kubectl confman -n {cluster_namespace} approve cluster/{cluster}");
         steps.push(("Another root admin approves the delegation:".to_owned(), vec![approve]));
     }
+
     if plan.labels_namespace {
         let text = "A cluster admin lets canary pods get copies of their ConfigMaps:".to_owned();
         steps.push((text, vec![label_command(namespace)]));
@@ -163,6 +165,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
             consents,
         ));
     }
+
     let text = format!("A root admin, or another admin above {path}, applies the objects below.");
     let applying = steps.len();
     steps.push((text, Vec::new()));
@@ -170,11 +173,13 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         let text = format!("Once status.projections of ConfigNamespace {name} matches its spec, update the workloads:");
         steps.push((text, plan.repairs.iter().map(JsonPatch::command).collect()));
     }
+
     steps.extend(deploy_steps(input, plan));
     if plan.awaits_config_set() && !input.is_unreviewed {
         let text = format!("A reviewer or another root admin approves the values of ConfigSet {name}:");
         steps.push((text, vec![format!("kubectl confman -n {namespace} approve")]));
     }
+
     let commands: Vec<_> = remaining_switch(plan).map(JsonPatch::command).collect();
     if let Some(workload) = plan.workload.as_ref().filter(|_| input.args.reader) {
         steps.extend(reader_steps(input, plan, workload, commands));
@@ -192,6 +197,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
                 format!("{workload} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}"),
             )
         };
+
         if plan.awaits_values() {
             let text = format!(
                 "Only once {condition}, {change}, and then its rollout. Print again before that, to get automatic undo:"
@@ -202,6 +208,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
             steps.insert(applying, (format!("{change}:"), commands));
         }
     }
+
     steps
 }
 

@@ -69,6 +69,7 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
     let Some(object) = current else {
         return wait_for_operator(&subject);
     };
+
     let governance = object.governance_state();
     if let Some(pending) = governance.pending {
         let approvers = format!(
@@ -77,10 +78,12 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
         );
         return governance_step(input, object, pending, &approvers);
     }
+
     // A disconnected workload keeps the object from being ready, so its repair cannot wait for that.
     if !plan.repairs.is_empty() && are_in_effect(object, plan) {
         return Step::Repair;
     }
+
     let awaits_adoption =
         find_true(governance.conditions, "Reconciling").is_some_and(|it| it.reason == "AdoptionPending");
     match find_true(governance.conditions, "Stalled") {
@@ -97,6 +100,7 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
         }
         None => {}
     }
+
     if let Some(obstacle) = &plan.reader_obstacle {
         return Step::Wait(obstacle.clone());
     }
@@ -106,6 +110,7 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
     if let Some(first) = plan.awaited_requests.first() {
         return first_values_step(input, first);
     }
+
     if let Some(origin) = &state.origin {
         return if are_in_effect(object, plan) {
             hand_over_step(input, &origin.object)
@@ -113,6 +118,7 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
             wait_for_operator(&subject)
         };
     }
+
     // Until the status shows the edit as published, it says nothing of its rollout, and new terms would replace it.
     let needs_status = !plan.sources.is_empty() || plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
     let set = current_set(input, state).map(|(set, _)| set);
@@ -249,12 +255,14 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
     let Some((set, request)) = current_set(input, state).filter(|(set, _)| is_awaited(set)) else {
         return wait_for_operator(&format!("ConfigNamespace {}", input.name));
     };
+
     let subject = format!("ConfigSet {}", set.name_any());
     let status = set.status.as_ref();
     let status = status.filter(|status| status.observed_generation == set.metadata.generation);
     let Some(status) = status else {
         return wait_for_operator(&subject);
     };
+
     if let Some(stalled) = find_true(&status.conditions, "Stalled") {
         return Step::Stalled(format!(
             "{subject}: {}.\nTo leave a key behind, move it to a ConfigMap that --configmap does not name, and remove it \
@@ -262,6 +270,7 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
             stalled.message.trim_end_matches('.')
         ));
     }
+
     let request = request.and_then(|object| Some((object, object.status.as_ref()?, request::state(object)?)));
     match request {
         Some((object, request_status, RequestState::PendingReview)) => {

@@ -32,6 +32,7 @@ pub(super) fn choose(
             projections.any(|projection| projection.config_map_name == target && projection.rollout.is_none())
         }
     };
+
     let workflow = object.spec.workflow.as_ref();
     let is_decided = workflow.is_some_and(|it| it.auto_undo.is_some());
     if canary == Canary::Planned && !is_first_rollout && !is_decided {
@@ -43,6 +44,7 @@ pub(super) fn choose(
     if !is_first_rollout || is_decided || unobservable_warning(input, state, workload).is_some() {
         return Undo::Unchanged;
     }
+
     let Some(window) = input.undo_window else {
         notes.push(format!(
             "workflow.maxUndoWindow is too short or cannot be read, so a failed rollout undoes nothing until \
@@ -50,6 +52,7 @@ pub(super) fn choose(
         ));
         return Undo::Unchanged;
     };
+
     let own_window = workflow.and_then(|it| Period::parse(it.default_undo_window.as_deref()?).ok());
     let obstacle =
         if canary != Canary::Planned && state.cluster_version() < Some(i32::from(COMPOSABLE_SETTINGS_VERSION)) {
@@ -60,6 +63,7 @@ pub(super) fn choose(
             notes.extend(short_window_warning(input, own_window.unwrap_or(window)));
             return Undo::Workflow(window);
         };
+
     if input.args.reader {
         notes.push(format!(
             "a failed change is withheld, but not undone: spec.workflow.autoUndo {obstacle}"

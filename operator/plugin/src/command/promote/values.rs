@@ -27,6 +27,7 @@ pub(super) async fn select(
         ..
     } = sides;
     let crosses_clusters = sides.crosses_clusters;
+
     let named = |key: &ConfigKey| {
         let missing = || {
             FailureKind::NotFound.with_message(format!(
@@ -43,6 +44,7 @@ pub(super) async fn select(
     if values.is_empty() {
         values.extend(from.own_values());
     }
+
     let only_there = to
         .own_values()
         .map(|live| &live.key)
@@ -52,6 +54,7 @@ pub(super) async fn select(
         to.path
     );
     warnings::print_mixed_lists(values.iter().map(|source| &source.key), only_there, &message);
+
     let mut changes = BTreeMap::new();
     let mut failed = Vec::new();
     for source in values {
@@ -63,6 +66,7 @@ pub(super) async fn select(
         if may_skip && !(is_sensitive && crosses_clusters) && value == current.transpose()? {
             continue;
         }
+
         if is_sensitive {
             let why = if crosses_clusters {
                 "is neither compared nor copied between clusters"
@@ -78,6 +82,7 @@ pub(super) async fn select(
             print_notice(&format!("skipped: {why}"));
             continue;
         }
+
         if source.failure.is_some() {
             failed.push(key.clone());
             if keys.is_empty() {
@@ -89,8 +94,10 @@ pub(super) async fn select(
                 continue;
             }
         }
+
         changes.insert(key.clone(), value);
     }
+
     let body = PromotionSourceBody {
         namespace: from.path.clone(),
         request: None,

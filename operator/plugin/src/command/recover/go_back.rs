@@ -73,12 +73,14 @@ async fn plan_revert(
     let id = RequestId::parse(&kept.uid().unwrap_or_default());
     let mut body = ChangeSetBody::new(view.path.clone());
     body.reverts = Some(id.map_err(|error| FailureKind::Runtime.with_message(format!("cannot {action}: {error}")))?);
+
     let plan = view.nodes.client.plan_change_set(&body).await.map_err(|error| {
         let Failure { kind, message } = view.nodes.to_failure(&action, &error);
         kind.with_message(format!(
             "{message}\nTo resolve a conflict with a later change: {KUBECTL_CONFMAN} {action} --resolve"
         ))
     })?;
+
     let deletions = plan
         .key_changes()
         .into_iter()
@@ -92,11 +94,13 @@ async fn plan_revert(
             &format!("these keys stay, since going back would empty their ConfigMap: {keys}"),
         )?;
     }
+
     let mut changes = planned_changes(&plan)?;
     changes.retain(|change| !spared.iter().any(|key| change["key"] == key.as_str()));
     if changes.is_empty() {
         return Ok(None);
     }
+
     let args = RequestArgs {
         reason: Some(format!("go back to the backup: {action}")),
         ..RequestArgs::default()

@@ -42,6 +42,7 @@ pub(super) async fn step(
     if held.is_empty() {
         return Ok(Step::Postponed);
     }
+
     if awaits_ancestor && object.spec.inherit && maps.iter().any(|(projection, _)| projection.effective == Some(true)) {
         recovery.say(
             object,
@@ -49,22 +50,28 @@ pub(super) async fn step(
         )?;
         return Ok(Step::Postponed);
     }
+
     // The requests are read first, so that the values include any that is no longer open.
     let all = requests::list(team, object).await?;
     let view = Box::pin(EffectiveView::read(team, &object.name_any())).await?;
     let mut store = Store::from_view(&view)?;
     let hints = read_hints(team, object, &all).await?;
     let hand_edits = cautions::hand_edits(&maps);
+
+    // A draft names the inherited keys whose `final` flags the real plan needs.
     let draft = plan(&store, &object.spec.projections, &hints, maps.clone())?;
     Box::pin(store.read_final_flags(&view, &draft.changes)).await?;
     let Plan { changes, warnings } = plan(&store, &object.spec.projections, &hints, maps)?;
+
     let reverted = cautions::reverted_keys(&view.values, &changes, cautions::held_since(object));
     for warning in warnings.iter().chain(&hand_edits).chain(&reverted) {
         recovery.say(object, &format!("warning: {warning}"))?;
     }
+
     if changes.is_empty() {
         return Ok(Step::Wait(still_held_message(team, object, &held)));
     }
+
     recovery.print_once(TEMPORARY_NOTE.to_owned())?;
     if !recovery.args.approve {
         let diff = colorize_diff(&render_diff(&store, &changes));
@@ -73,6 +80,7 @@ pub(super) async fn step(
             view.path
         ))?;
     }
+
     let is_planned = |it: &&PublishRequest| {
         requests::is_for(recovery, it, KEEP) && requests::is_open(it) && changes_of(it) == changes
     };
@@ -80,9 +88,11 @@ pub(super) async fn step(
     if let Some(request) = open {
         return Box::pin(requests::follow(recovery, team, object, request)).await;
     }
+
     if !recovery.args.apply {
         return Ok(Step::NeedsApply);
     }
+
     let reason = hand_edits.map_or_else(|| REASON.to_owned(), |edits| format!("{REASON}; {edits}"));
     let submitted = Box::pin(submit(recovery, team, object, &view, &changes, &reason)).await;
     submitted.map_err(|Failure { kind, message }| {
@@ -126,11 +136,13 @@ async fn read_maps<'o>(
         else {
             continue;
         };
+
         let Some(map) = team.find::<ConfigMap>(last).await? else {
             recovery.say(object, &missing_warning(last))?;
             held.retain(|name| !names.contains(name));
             continue;
         };
+
         for name in earlier {
             if !held.contains(name) {
                 continue;
@@ -149,6 +161,7 @@ async fn read_maps<'o>(
                 recovery.say(object, &warning)?;
             }
         }
+
         if held.contains(last) {
             maps.push((projection, map));
         }

@@ -37,6 +37,7 @@ fn render(object: &ConfigNamespace) -> String {
         || "not reported yet".to_owned(),
         |it| format!("{} ({}): {}", it.status, it.reason, it.message),
     );
+
     let mut table = Table::new(&["CONFIGMAP", "STAGE", "WORKLOAD", "STATE", "PODS", "MESSAGE"]);
     let mut notes: Vec<String> = Vec::new();
     for rollout in &status.rollouts {
@@ -54,6 +55,7 @@ fn render(object: &ConfigNamespace) -> String {
         let baking = rollout.baking_since.iter();
         notes.extend(baking.map(|time| format!("{config_map}: baking since {time}")));
     }
+
     if let Some(watch) = &status.watch_progress {
         add_workloads(&mut table, "<none>", "watch", &watch.workloads);
         let baking = watch.healthy_since.iter().map(|time| format!("healthy since {time}"));
@@ -63,6 +65,7 @@ fn render(object: &ConfigNamespace) -> String {
             .chain(baking);
         notes.extend(all.map(|note| format!("watch: {note}")));
     }
+
     let notes: String = notes.iter().map(String::as_str).map(line).collect();
     format!(
         "{}{}\n{table}{notes}\n\

@@ -110,6 +110,7 @@ impl Report<'_> {
             ("Namespace:", view.namespace.to_string()),
             ("Stages:", comma_separated(stages)),
         ];
+
         if let Some(attempt) = &view.attempt {
             let stage = attempt.stage.as_ref();
             let stage = stage.map_or_else(|| "bake".to_owned(), |name| format!("stage {name}"));
@@ -120,6 +121,7 @@ impl Report<'_> {
         } else {
             fields.push(("State:", self.describe_rest().to_owned()));
         }
+
         if view.is_watch {
             fields.push(("Unstaged:", "all applications; a watch withholds nothing".to_owned()));
         } else if !view.unstaged.is_empty() {
@@ -129,6 +131,7 @@ impl Report<'_> {
                 format!("{who}; they get each change at once, and keep a failed one"),
             ));
         }
+
         if view.is_orphaned {
             let text = "none, since the ConfigNamespace was deleted; create it again, or promote each change";
             fields.push(("Operator:", text.to_owned()));
@@ -139,6 +142,7 @@ impl Report<'_> {
             fields.push(("Operator:", format!("reported {age} ago{message}")));
         }
         fields.extend(view.blocked.clone().map(|why| ("Blocked:", why)));
+
         // Once the soak is over, a request to skip only that needs no second reviewer.
         let has_soaked = view.attempt.as_ref().is_some_and(|attempt| attempt.has_soaked);
         if let Some(person) = view
@@ -149,6 +153,7 @@ impl Report<'_> {
             let text = format!("{person} asks to skip; a second reviewer repeats their command");
             fields.push(("Promotion:", text));
         }
+
         let lines = fields.iter().map(|(label, text)| line(&format!("{label:<11}{text}")));
         lines.collect()
     }
@@ -392,11 +397,13 @@ impl Report<'_> {
         let queued = self.changes_in(RolloutChangeState::Queued);
         let mut failed = self.changes_in(RolloutChangeState::Failed);
         failed.retain(|change| !change.is_activation);
+
         let mut steps = self.legacy_activation_steps();
         if let Some(attempt) = &self.view.attempt {
             if !self.has_kubernetes && !attempt.has_soaked && attempt.ends_at.is_some() {
                 steps.push(("To move on when the time is up", promote("")));
             }
+
             let purpose = match (attempt.has_soaked, attempt.stage.is_some()) {
                 (true, _) => "To move on",
                 (false, true) => "To skip the soak, two reviewers each run",
@@ -407,6 +414,7 @@ impl Report<'_> {
             if attempt.stage.is_some() && !(attempt.has_soaked && is_last_stage) {
                 steps.push(full);
             }
+
             let has_ended = attempt.has_soaked && attempt.ends_at.is_some_and(|end| to_jiff(end) <= self.now);
             // The nodes refuse an abort after the bake.
             if attempt.stage.is_some() || !has_ended {
@@ -421,10 +429,12 @@ impl Report<'_> {
             steps.push((purpose, promote("")));
             steps.push(full);
         }
+
         // Newest first, because a later change of the same key keeps an earlier one from being undone.
         for change in failed.iter().rev() {
             steps.extend(self.legacy_ways_to_take_back(change));
         }
+
         let mut text = String::new();
         if !failed.is_empty() {
             text = line(STILL_PUBLISHED);
@@ -439,6 +449,7 @@ impl Report<'_> {
             steps.push((again, format!("rollout retry {target}")));
             steps.push((purpose, format!("rollout retry {target} --full")));
         }
+
         for (purpose, command) in steps {
             text.push_str(&line(&format!("{purpose}:")));
             text.push_str(&line(&format!("  {KUBECTL_CONFMAN} {command}")));

@@ -29,14 +29,17 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
             return Err(failure);
         }
     };
+
     let (status, note) = (health.as_ref().ok(), health.as_ref().err());
     let current = Box::pin(now::fetch(&nodes, status.is_some())).await;
     let owner = nodes.cluster_owner().await;
+
     let mut data =
         json!({"now": current, "nodes": status, "note": note, "openRequests": requests, "standby": on_standby});
     if let Some(owner) = &owner {
         data["clusterOwner"] = json!(owner);
     }
+
     options.output.print(&data, || {
         let mut parts = Vec::new();
         parts.extend(now::render(&current, false));
@@ -44,6 +47,7 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
         parts.extend(status.and_then(time_warning));
         parts.extend(note.map(|note| format!("{DIM}{note}{DIM:#}\n")));
         parts.extend(owner.as_ref().map(ownership::render_notice));
+
         parts.push(if requests.is_empty() {
             "No request is open.\n".to_owned()
         } else {
@@ -52,6 +56,7 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
         if !on_standby.is_empty() {
             parts.push(standby::format_table(&on_standby));
         }
+
         parts.push(format!(
             "{DIM}`{KUBECTL_CONFMAN} rollout status NAMESPACE` shows the changes that a rollout withholds.{DIM:#}\n"
         ));

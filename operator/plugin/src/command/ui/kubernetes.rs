@@ -219,6 +219,7 @@ async fn find_review_target(
         }
         return Ok(Some((object.kubernetes_namespace.clone(), object.name.clone())));
     }
+
     match &request.governance {
         // An object that adopts a namespace does not manage it until this change is approved.
         Some(GovernanceChange::Settings(change)) => match &change.claim {

@@ -71,6 +71,7 @@ impl Admission {
                 new.insert(SchemaSet::new(vec![Arc::new(compiled)]))
             }
         };
+
         let mut findings = Vec::new();
         let mut document = NamespaceDocument::default();
         let members = manifest.object.json.as_object().into_iter().flatten();
@@ -87,6 +88,7 @@ impl Admission {
                 }
             }
         }
+
         for violation in schema.violations(&document) {
             let is_null = manifest
                 .object
@@ -100,6 +102,7 @@ impl Admission {
             };
             findings.push(manifest.at_field(Severity::Error, &violation.pointer, problem));
         }
+
         Ok(findings)
     }
 }

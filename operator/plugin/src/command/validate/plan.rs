@@ -43,6 +43,7 @@ pub(super) fn for_values(
     }
     plan.notes
         .extend(terms::describe(spec.terms).map(|terms| format!("Publishing options: {terms}.")));
+
     let Some(diff) = report.diff.as_ref().filter(|_| !may_have_secrets) else {
         let keys: Vec<_> = report
             .changes
@@ -55,6 +56,7 @@ pub(super) fn for_values(
         );
         return plan;
     };
+
     if !spec.is_change_set() {
         plan.diff = format!(" /{}\n", spec.key.shown());
     }
@@ -63,6 +65,7 @@ pub(super) fn for_values(
         plan.notes
             .push("A value changes in more places than are shown.".to_owned());
     }
+
     for change in &report.changes {
         if change
             .before
@@ -77,6 +80,7 @@ pub(super) fn for_values(
             )));
         }
     }
+
     plan
 }
 

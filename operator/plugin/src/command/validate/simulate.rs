@@ -25,6 +25,7 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
         findings: input.head.findings.clone(),
         plans: Vec::new(),
     };
+
     for path in &input.head.empty_paths {
         let message = "this input is empty, or has no Confman object; check the path, or the command that writes it";
         results
@@ -38,6 +39,7 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
             ..finding.clone()
         });
     }
+
     for manifest in input.head.manifests.values() {
         check_object(input, manifest, &mut results.findings);
         name_adopted_config_maps(input, manifest, &mut results.findings);
@@ -45,11 +47,13 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
     for (id, map) in &input.head.config_maps {
         report_own_findings(input.base.config_maps.get(id), map, &mut results.findings);
     }
+
     let groups = group_by_cluster(input);
     // A manifest with errors may be the one that lists a final key.
     if results.count(Severity::Error) == 0 {
         final_keys::check_listed(input, &groups)?;
     }
+
     for (id, group) in groups {
         let mut simulation = Simulation::start(input, id, &group, &mut results)?;
         // Published values may be older than the rules, so the base's rules are added after its values.
@@ -60,10 +64,12 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
         }
         simulation.declare_base_rules();
         let known = simulation.base_violations();
+
         simulation.declare_namespaces();
         simulation.submit_values();
         simulation.check_views(&known);
     }
+
     Ok(results)
 }
 

@@ -159,6 +159,7 @@ fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
         ];
         roles.add_row(cells.map(Into::into));
     }
+
     let mut keys = Table::new(&["ISSUED API KEY", "TO REVOKE"]);
     for key in &holdings.api_keys {
         let command = format!(
@@ -167,8 +168,10 @@ fn render(holdings: &Holdings, objects: &RequestObjects) -> String {
         );
         keys.add_row([key.name.as_str().into(), command.into()]);
     }
+
     let approvals = dismissal_table("APPROVED REQUEST", &holdings.approvals, &person, objects);
     let unreviewed = dismissal_table("UNREVIEWED REQUEST", &holdings.unreviewed_requests, &person, objects);
+
     let mut parts = vec![format_fields([("Subject", person)])];
     for (table, is_empty, what) in [
         (roles, holdings.roles.is_empty(), "roles granted by name"),

@@ -86,10 +86,12 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
     rest.spec.values.retain(|key, _| is_kept(key));
     rest.spec.json_values.retain(|key, _| is_kept(key));
     rest.spec.binary_values.retain(|key, _| is_kept(key));
+
     let is_temporary = set.spec.standby.is_some() || set.spec.expires_after.is_some();
     if rest.spec == set.spec || is_temporary || plan.awaits_values() {
         return Ok(Some(set.clone()));
     }
+
     let has_drift = set
         .status
         .iter()
@@ -102,6 +104,7 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
         ));
         return Ok(Some(set.clone()));
     }
+
     let is_empty = listed_values(&rest.spec)?.is_empty();
     rest.spec.prune = false;
     let write = if is_empty {
@@ -123,6 +126,7 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
         ];
         JsonPatch::new(set, operations).map(Write::Patch)
     };
+
     // Its deployer would bring the keys back, and so request their old values.
     if !is_applied_by_gitops(set) && set.metadata.deletion_timestamp.is_none() {
         plan.cleanup.extend(write);

@@ -28,6 +28,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, maps: &[&ConfigMap], pla
         values::require_same_folder(input, map, &listed)?;
         listed.extend(live_values(input, map)?);
     }
+
     for object in &state.first_requests {
         listed.extend(requested_values(input, object, maps)?);
         if is_published(object) || object.metadata.deletion_timestamp.is_some() {
@@ -40,19 +41,23 @@ pub(super) fn extend_plan(input: &Input, state: &State, maps: &[&ConfigMap], pla
             plan.cleanup.push(Write::delete(object));
         }
     }
+
     if input.args.approve {
         return Ok(());
     }
+
     let mut entries = Vec::new();
     for map in maps {
         entries.extend(values::missing_entries(input, map, &listed, &mut plan.notes)?);
     }
+
     let prefix = input.first_request_prefix();
     let taken = state
         .first_requests
         .iter()
         .filter_map(|it| it.name_any().strip_prefix(&prefix)?.parse::<u16>().ok());
     let first_number = usize::from(taken.max().unwrap_or_default()) + 1;
+
     for (changes, number) in split(entries.into_iter().map(to_change))
         .into_iter()
         .zip(first_number..)

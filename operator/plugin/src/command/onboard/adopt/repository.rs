@@ -26,12 +26,14 @@ pub(super) fn obstacle(input: &Input, state: &State, map: &ConfigMap) -> Option<
              workload"
         ));
     }
+
     let mut found = Vec::from_iter(reason_to_skip(input, map));
     if let Some(other) = adoption::consents_to(&map.metadata).filter(|owner| *owner != input.name) {
         found.push(format!(
             "it is promised to ConfigNamespace {other}. Remove its annotation {ADOPT_ANNOTATION}"
         ));
     }
+
     if let Some(generator) = generator_name(&name) {
         found.push(format!(
             "Kustomize renames it with each change. Add this option in kustomization.yaml, and deploy:\n  \
@@ -52,6 +54,7 @@ pub(super) fn obstacle(input: &Input, state: &State, map: &ConfigMap) -> Option<
              {namespace} delete configmap {name}"
         ));
     }
+
     let limit = ConfigKey::MAX_BYTES - FOLDER_SEPARATOR.len();
     if let Some(key) = adoption::entries(map)
         .into_keys()
@@ -62,6 +65,7 @@ pub(super) fn obstacle(input: &Input, state: &State, map: &ConfigMap) -> Option<
              deploy"
         ));
     }
+
     (!found.is_empty()).then(|| found.join("\nAlso, "))
 }
 

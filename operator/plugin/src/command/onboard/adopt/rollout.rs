@@ -42,9 +42,11 @@ pub(super) fn join(
             plan.left_out.push(member.reference());
         }
     }
+
     let Some(first) = joining.first() else {
         return Ok(Undo::Unchanged);
     };
+
     let auto_undo = undo::choose(input, state, object, first, Canary::Planned, &mut plan.notes);
     let (tested_maps, mut operations) = (protection::tested_maps(state, plan), Vec::new());
     for member in &joining {
@@ -61,10 +63,12 @@ pub(super) fn join(
             restart_obstacle(member)
                 .map(|why| format!("every rollout to {member} blocks until its pods have the change: {why}"))
         });
+
         if let Some(patch) = canary::add_to_rollout(input, object, member.reference(), Undo::Unchanged)? {
             operations.extend(patch.operations);
         }
     }
+
     if let Undo::Workflow(window) = auto_undo {
         operations.extend(turn_on_undo(object, window)?);
     }

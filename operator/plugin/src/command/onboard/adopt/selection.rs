@@ -38,6 +38,7 @@ pub(super) fn select<'s>(
     for map in sources::chosen(input, state, &references, notes)? {
         let name = map.name_any();
         let can_readopt = reconnect::is_in_rollout(state, workload) && readopt::has_published_folder(input, state, map);
+
         if is_own_projection(input, state, &name) {
             if is_declared(state, &name) {
                 selection.connected.push(map);
@@ -54,6 +55,7 @@ pub(super) fn select<'s>(
             }
             continue;
         }
+
         let obstacle = repository::obstacle(input, state, map);
         // Pointing the workload back adopts nothing, so no obstacle applies to it.
         let can_reconnect = obstacle.is_none() || reconnect::has_legacy_rollout(input, state);
@@ -67,6 +69,7 @@ pub(super) fn select<'s>(
             selection.new.push(map);
         }
     }
+
     reconnect::require_unambiguous(input, &selection.stale)?;
     if selection.connected.is_empty()
         && selection.new.is_empty()
@@ -81,6 +84,7 @@ pub(super) fn select<'s>(
         );
         return Err(FailureKind::Usage.with_message(message));
     }
+
     notes.extend(obstacles);
     Ok(selection)
 }

@@ -48,11 +48,13 @@ pub(super) fn extend_plan(
          `onboard` prints for both paths after the move",
         origin.object.name_any()
     ));
+
     let is_moved = |name: &&String| {
         let map = state.config_maps.get(*name);
         map.is_some_and(|map| adoption::consents_to(&map.metadata) == Some(input.name.as_str()))
     };
     plan.awaited_maps = names.iter().filter(|name| !is_moved(name)).cloned().collect();
+
     if let Some((object, record)) = state.config_namespace.as_ref().zip(origin.record.as_ref()) {
         if plan.awaited_maps.is_empty() {
             return finish(input, workload, origin, (object, record), plan);
@@ -61,13 +63,17 @@ pub(super) fn extend_plan(
             return Ok(());
         }
     }
+
     checks::require_movable(input, state, workload, origin)?;
+
+    // Each ConfigMap consents to the move by naming its next owner.
     for map in names.iter().filter_map(|name| state.config_maps.get(name)) {
         if map.annotations().get(NEXT_OWNER_ANNOTATION) != Some(&input.name) {
             let consent = set_annotation(map, NEXT_OWNER_ANNOTATION, &input.name);
             plan.setup.extend(JsonPatch::new(map, vec![consent]).map(Write::Patch));
         }
     }
+
     plan.adoptions.clone_from(&origin.projections);
     let declared = declare(input, state, workload, origin, plan)?;
     access::grant(input, state, &declared, plan)?;

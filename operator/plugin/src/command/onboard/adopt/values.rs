@@ -53,6 +53,7 @@ pub(super) fn desired(
     if let Some(set) = &state.config_set {
         config_set::require_own(input, set)?;
     }
+
     let (listed, mut parts) = (all_listed(input, state)?, Vec::new());
     for (set, _) in state.config_sets() {
         if input.fills(set) {
@@ -64,6 +65,8 @@ pub(super) fn desired(
             });
         }
     }
+
+    // Each entry goes to the first set that can take it, or else to a new one.
     for map in maps {
         require_same_folder(input, map, &listed)?;
         for entry in missing_entries(input, map, &listed, notes)? {
@@ -79,6 +82,7 @@ pub(super) fn desired(
             }
         }
     }
+
     for Part { set, size, .. } in parts.iter_mut().filter(|part| part.has_grown) {
         config_set::require_no_other_change(input, set)?;
         config_set::require_same_live_values(input, &set.spec, &listed)?;
@@ -90,6 +94,7 @@ pub(super) fn desired(
             ));
         }
     }
+
     Ok(parts.into_iter().map(|part| part.set).collect())
 }
 

@@ -92,6 +92,7 @@ impl<'a> Simulation<'a> {
                 None
             }
         };
+
         let claim = self.claim_of(&manifest.id);
         let settings = self.settings_of(declared, schema.clone());
         match self.declare(declared, claim.clone(), settings) {
@@ -107,6 +108,7 @@ impl<'a> Simulation<'a> {
                 {
                     self.report(manifest.at_key(Severity::Warning, warning.key.as_str(), &warning.message));
                 }
+
                 if input.has_base && input.is_changed(manifest) && !manifest.has_errors() {
                     self.results.plans.push(plan::for_settings(
                         manifest,
@@ -116,6 +118,7 @@ impl<'a> Simulation<'a> {
                     ));
                 }
             }
+
             Err(rejection) => {
                 self.results.findings.extend(manifest.rejection_errors(&rejection));
                 // Go on with as much as can be declared, so that the same run also finds the errors in the values.

@@ -67,12 +67,14 @@ impl<'a> Simulation<'a> {
                     continue;
                 }
             };
+
             let lineage: Vec<_> = path.self_and_ancestor_strs().collect();
             for warning in self.cluster.value_warnings(path).unwrap_or_default() {
                 let key = warning.key.as_str();
                 let manifest = find_owner(&owners, &lineage, key).unwrap_or(declared.manifest);
                 self.report(manifest.at_key(Severity::Warning, key, &warning.message));
             }
+
             let is_incomplete = declared.writers.iter().any(|writer| self.refused.contains(&writer.id));
             for violation in violations {
                 let pointer = violation.pointer.as_str();
@@ -82,6 +84,7 @@ impl<'a> Simulation<'a> {
                 if owner.map_or(is_incomplete, |owner| self.refused.contains(&owner.id)) {
                     continue;
                 }
+
                 let (severity, remark) = if is_missing_key(pointer, &violation.keyword) {
                     (Severity::Unknown, "; it may be published outside these manifests")
                 } else if is_listed(known, &lineage, &fingerprint(pointer, &violation.message)) {
@@ -91,6 +94,7 @@ impl<'a> Simulation<'a> {
                 } else {
                     (Severity::Error, "")
                 };
+
                 // A value that many namespaces inherit is reported for the first of them.
                 let manifest = owner.unwrap_or(declared.manifest);
                 if reported.insert((&manifest.id, severity, violation.clone())) {

@@ -84,6 +84,7 @@ fn unfinished_changes(input: &Input, state: &State, origin: &Origin) -> Vec<Stri
         .iter()
         .filter_map(|name| state.config_maps.get(name))
         .collect();
+
     let mut deploys = maps.iter().filter_map(|map| adoption::deploy_status(&map.metadata));
     if stored.has_unfinished_rollout
         || deploys.any(|it| !matches!(it.state, DeployState::Ignored | DeployState::Undone))
@@ -93,6 +94,7 @@ fn unfinished_changes(input: &Input, state: &State, origin: &Origin) -> Vec<Stri
              {owner}"
         ));
     }
+
     for map in maps.iter().filter(|map| adoption::is_paused(&map.metadata)) {
         let name = map.name_any();
         found.push(format!(
@@ -100,6 +102,7 @@ fn unfinished_changes(input: &Input, state: &State, origin: &Origin) -> Vec<Stri
             adoption::import_command(&input.namespace, &owner, &name)
         ));
     }
+
     found.extend(Hold::of(&origin.object).map(|hold| format!("{}. Run:\n  {}", hold.describe(), hold.command)));
     if !stored.temporary_keys.is_empty() {
         let keys = shown_keys(&stored.temporary_keys);
@@ -107,6 +110,7 @@ fn unfinished_changes(input: &Input, state: &State, origin: &Origin) -> Vec<Stri
             "A temporary change of {keys} would stay for good. Wait for its end, or undo it"
         ));
     }
+
     let moves = |key: &str| {
         ConfigKey::parse_typed(key).is_ok_and(|key| origin.projections.iter().any(|it| projection::covers(it, &key)))
     };
@@ -123,6 +127,7 @@ fn unfinished_changes(input: &Input, state: &State, origin: &Origin) -> Vec<Stri
             "The standby change {name} would no longer reach it. Withdraw it, and submit it to the new path afterwards"
         ));
     }
+
     found
 }
 
