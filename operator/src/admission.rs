@@ -104,11 +104,14 @@ pub async fn run_with_listeners(
     webhook_configuration::inject_ca_bundle(&client, &args.webhook_configuration, certificate.ca_pem())
         .await
         .context("write the CA into the webhook configuration")?;
+
     let metrics = Metrics::default();
     metrics.set_expiry(certificate.expires_at(), signer.expires_at());
+
     let guards = AdmissionGuards::from_options(args.unguarded, &args.namespace)?;
     guards.check(&client).await;
     tokio::spawn(guards.clone().watch_in_background(client.clone(), stop.clone()));
+
     let admission = Admission {
         guards,
         signer: Arc::clone(&signer),
@@ -119,6 +122,7 @@ pub async fn run_with_listeners(
         metrics: metrics.clone(),
     };
     tracing::info!(key_id = signer.current_key_id(), "admission serves");
+
     // Keep serving probes until the last admission review has completed.
     let finished = CancellationToken::new();
     let _finish_guard = finished.clone().drop_guard();
@@ -128,9 +132,11 @@ pub async fn run_with_listeners(
         stop.clone(),
         finished,
     ));
+
     tokio::spawn(login::run_cleanup(client.clone(), stop.clone()));
     let renewal = renew_credentials(client, args, certificate.clone(), signer, metrics, stop.clone());
     tokio::spawn(renewal);
+
     serve(listeners.webhook, certificate, admission, stop).await;
     Ok(())
 }

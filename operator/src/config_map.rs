@@ -143,6 +143,7 @@ pub(crate) async fn delete_unused(
     if maps.is_empty() {
         return Ok(());
     }
+
     let users = list_users(&object.namespace().unwrap_or_default(), context).await?;
     let writer = writer_for(object, context);
     for map in maps {
@@ -154,6 +155,7 @@ pub(crate) async fn delete_unused(
         {
             continue;
         }
+
         let reason = match users.as_ref().map(|users| find_user(users, &name)) {
             _ if adoption::is_adopted(&map.metadata) => "it was adopted".to_owned(),
             Some(Some(user)) => format!("{user} uses it"),
@@ -164,6 +166,7 @@ pub(crate) async fn delete_unused(
                 continue;
             }
         };
+
         Box::pin(keep(&writer, &name))
             .await
             .map_err(Error::kubernetes("keep a ConfigMap"))?;

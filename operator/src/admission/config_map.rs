@@ -51,6 +51,7 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
     let Some(owner_name) = adopter(&stored.metadata) else {
         return Ok(Mutation::default());
     };
+
     let lookup = admission
         .lookup
         .get_object::<ConfigNamespace>(&request.namespace, owner_name);
@@ -60,6 +61,7 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
         Ok(Ok(None)) => Owner::Deleted,
         Ok(Err(_)) | Err(_) => Owner::Unknown,
     };
+
     let attempt = Attempt {
         stored: &stored,
         attempted: &attempted,
@@ -73,6 +75,7 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
         Planned::Decided(admitted) | Planned::RepeatedDeploy(admitted) => *admitted,
         Planned::NewDeploy(deploy) => Box::pin(admit_deploy(admission, request, &stored, deploy)).await?,
     };
+
     if is_deploy {
         refusals::forget(&admission.lookup, request).await;
     }
@@ -82,6 +85,7 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
             .managed_fields
             .clone_from(&attempted.metadata.managed_fields);
     }
+
     let patch = patch_between(&attempted, &map);
     Ok(Mutation { patch, warning })
 }

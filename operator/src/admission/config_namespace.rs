@@ -17,14 +17,17 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let digest = translate::governance_digest(&new.spec)?;
     validate("spec", &new.spec)?;
     old.iter().try_for_each(|old| check_selections_kept(old, &new))?;
+
     let cluster_ref = &new.spec.cluster_ref;
     let cluster = admission.lookup.resolve_cluster(&request.namespace, cluster_ref).await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
+
     // The governance digest covers rollout stages only if there are checks or a watch. So if the safeguards changed,
     // force a new stamp, which is the only record of who changed them.
     let safeguards = |namespace: &ConfigNamespace| translate::reader_rollout::safeguards(&namespace.spec);
     let with_same_safeguards = old.as_ref().filter(|old| safeguards(old) == safeguards(&new));
     let cluster = request.cluster_or_placeholder(cluster)?;
+
     let with_defaults = translate::governance_digest_with_defaults(&new.spec)?;
     // An update that changes no governance keeps the stamp, and with it the meaning of an omitted field.
     let keeps_defaults = with_same_safeguards.is_some_and(|old| {
@@ -37,6 +40,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     } else {
         digest
     };
+
     let write = GovernanceWrite {
         new: &new.metadata,
         stored: old

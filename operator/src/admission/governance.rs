@@ -219,10 +219,12 @@ pub(super) async fn stamp_reviews(
             patch.push(kept);
             continue;
         }
+
         let pending = update
             .pending
             .ok_or_else(|| Denial::conflict("status.reviews: no governance change is pending review"))?;
         let decision = check_review(review, previous, pending, &request.user_info)?;
+
         let (user, name) = (&request.user_info, update.object.name.as_deref().unwrap_or_default());
         let (lookup, resource, namespace) = (&admission.lookup, update.resource, &request.namespace);
         if !lookup.is_authorized(user, "govern", resource, namespace, name).await? {
@@ -235,6 +237,7 @@ pub(super) async fn stamp_reviews(
             );
             return Err(Denial::forbidden(message));
         }
+
         let (cluster, object_uid) = match &update.cluster {
             ClusterSource::Referenced(reference) => (
                 admission.lookup.resolve_cluster(&request.namespace, reference).await?,
@@ -243,6 +246,7 @@ pub(super) async fn stamp_reviews(
             // Nodes know the UID of the cluster's original object, not that of an object that adopted the cluster.
             ClusterSource::Resolved(cluster) => (cluster.clone(), cluster.id.object_uid().to_owned()),
         };
+
         let statement = ReviewStatement {
             user: super::signer::to_stamped_user(user, &cluster)?,
             cluster_id: cluster.id,

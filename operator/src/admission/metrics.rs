@@ -53,6 +53,7 @@ impl Default for Metrics {
             Unit::Seconds,
             review_latency.clone(),
         );
+
         let sign_latency = Family::new_with_constructor(histogram);
         registry.register_with_unit(
             "sign",
@@ -60,12 +61,14 @@ impl Default for Metrics {
             Unit::Seconds,
             sign_latency.clone(),
         );
+
         let renewal_failures = Counter::default();
         registry.register(
             "upkeep_failures",
             "Failures to reconcile the certificate, stamp keys or webhook",
             renewal_failures.clone(),
         );
+
         let (certificate_expiry, stamp_key_expiry) = (Gauge::default(), Gauge::default());
         registry.register_with_unit(
             "certificate_end_timestamp",
@@ -79,6 +82,7 @@ impl Default for Metrics {
             Unit::Seconds,
             stamp_key_expiry.clone(),
         );
+
         Self {
             exposition: MetricsRegistry::new(registry),
             review_latency,

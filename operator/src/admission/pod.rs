@@ -27,9 +27,11 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     if !is_valid_object_name(&request.namespace) {
         return Err(Denial::invalid("the Kubernetes namespace has an invalid name"));
     }
+
     let to_denial = |error: kube::Error| Denial::internal(error.to_string());
     let reading = reads::read(&admission.lookup.client, &request.namespace, &pod.metadata, &references);
     let found = Box::pin(reading).await.map_err(to_denial)?;
+
     let mut deploy_patch = Vec::new();
     for name in found.deployable {
         match Box::pin(provide_copy(
@@ -48,6 +50,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
             Err(error) => tracing::warn!(%error, config_map = name, "cannot look for the deploy of a pod"),
         }
     }
+
     for progress in &found.rollouts {
         for workload in &progress.workloads {
             let Some((offer, values)) = find_offer(workload, &pod, Timestamp::now()) else {
@@ -65,6 +68,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
             }
         }
     }
+
     Ok(Mutation {
         patch: deploy_patch,
         warning: None,

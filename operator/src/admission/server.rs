@@ -258,6 +258,7 @@ async fn handle_review(
         access_log::record(Event::Unauthenticated, entry);
         return (StatusCode::FORBIDDEN, message).into_response();
     }
+
     let body = match Bytes::from_request(http_request, &()).await {
         Ok(body) => body,
         Err(rejection) => return rejection.into_response(),
@@ -266,10 +267,12 @@ async fn handle_review(
         Ok(review) => review,
         Err(error) => return (StatusCode::BAD_REQUEST, format!("not an AdmissionReview: {error}")).into_response(),
     };
+
     let (request, started) = (review.request, Instant::now());
     if let Some(result) = Box::pin(dispatch_team_object(&admission, &request)).await {
         return json_response(&respond_failing_open(&request, result));
     }
+
     let (repaired, repairs, mut extra_warnings) = match emptied::repair(&request) {
         Some(repaired) => (Some(repaired.object), repaired.patch, repaired.warnings),
         None => Default::default(),
@@ -278,6 +281,7 @@ async fn handle_review(
         object: repaired.as_deref().or(request.object),
         ..request
     };
+
     let timed_result = tokio::time::timeout(HANDLER_TIMEOUT, dispatch(&admission, &request)).await;
     let result = timed_result.unwrap_or_else(|_| Err(timeout_denial()));
     let result = result.map(|patch| repairs.into_iter().chain(patch).collect());
@@ -285,6 +289,7 @@ async fn handle_review(
     if let Err(denial) = &result {
         denial.log(&request);
     }
+
     extra_warnings.append(&mut request.warnings.lock());
     extra_warnings.extend(confman_cluster::root_admins_warning(&request));
     extra_warnings.extend(confman_cluster::restore_warning(&request));
@@ -293,6 +298,7 @@ async fn handle_review(
     extra_warnings.extend(config_namespace::rollout_warnings(&request));
     let mut warnings: Vec<&str> = publish_request::rounding_warnings(&request);
     warnings.extend(extra_warnings.iter().map(String::as_str));
+
     json_response(&response_json(&request.uid, &result, &warnings))
 }
 

@@ -71,8 +71,10 @@ async fn acquire_lease_and_run(
         .context("make a client for the watches of ConfigMaps")?;
     // The watches of the guards are silent for minutes, so their client has no read timeout.
     let guard_client = Client::try_from(config.clone()).context("make a client for the guards")?;
+
     let mut context = Context::new(pages::bounded(throttle::throttled(client.clone())), args)?;
     context.node_image.clone_from(node_image);
+
     let listener = confman_api::listen::bind(args.observe_address)
         .await
         .with_context(|| format!("listen on {}", args.observe_address))?;
@@ -80,17 +82,20 @@ async fn acquire_lease_and_run(
     let _stop_guard = stop_server.clone().drop_guard();
     let (exposition, debug_page) = (metrics.exposition.clone(), debug::router(&context));
     let server_task = tokio::spawn(server::serve(listener, exposition, debug_page, stop_server));
+
     let lease = LeaseLock::new(client, &args.namespace, &args.identity);
     tracing::info!(identity = args.identity, "waiting for the lease");
     if !lease.acquire(stop).await {
         return Ok(LeadershipEnd::Shutdown);
     }
+
     let stop_renewal = CancellationToken::new();
     let _renewal_guard = stop_renewal.clone().drop_guard();
     let (tenure, renewal) =
         LeaseLock::renew_in_background(config, &args.namespace, &args.identity, stop_renewal.clone())
             .context("start to renew the lease")?;
     context.tenure = tenure.clone();
+
     let controllers = Box::pin(run_controllers(
         watch_client,
         follow_client,
@@ -106,6 +111,7 @@ async fn acquire_lease_and_run(
         }
     };
     let leadership_end = Box::pin(run_as_leader(work, renewal, &stop_renewal, stop)).await?;
+
     if let LeadershipEnd::Shutdown = leadership_end {
         lease.release().await;
     }
@@ -167,6 +173,7 @@ async fn run_controllers(
     let (rollout_tx, rollout_rx) = mpsc::unbounded();
     let rollouts = context.namespace_changes.share(namespaces.store());
     let rollouts = rollouts.reconcile_on(rollout_rx);
+
     context.set_stores(Stores {
         clusters: clusters.store(),
         namespaces: namespaces.store(),
@@ -174,6 +181,7 @@ async fn run_controllers(
         sets: sets.store(),
     });
     let context = Arc::new(context);
+
     context.guards.check(&context.client).await;
     let triggers = Triggers {
         namespaces: namespace_tx,
@@ -181,6 +189,7 @@ async fn run_controllers(
         sets: set_tx,
         rollouts: rollout_tx,
     };
+
     let all_tasks = async {
         tokio::join!(
             context
@@ -198,6 +207,7 @@ async fn run_controllers(
             request::run(requests, &watch_client, context.clone(), stop.clone()).boxed(),
         )
     };
+
     // A controller that is stopped before its initial list completes would wait for that list forever.
     let stopped_early = async {
         stop.cancelled().await;

@@ -125,15 +125,18 @@ pub(crate) fn plan_write(
         );
         return Err(Reason::NameTaken.with(message));
     }
+
     let revision = (PROJECTION_REVISION_ANNOTATION.to_owned(), files.index.to_string());
     let mut desired = existing.cloned().unwrap_or_default();
     desired.metadata.name = Some(name.to_owned());
     let standing = Standing::of(owner, &desired);
     fill_with_files(&mut desired, owner, &standing, files)?;
+
     let Some(existing) = existing else {
         desired.annotations_mut().extend([revision]);
         return Ok(ConfigMapWrite::store(desired));
     };
+
     check_claim(name, &standing.claim)?;
     match check_not_held_or_paused(owner, existing, &standing, files) {
         // The hold ends, and the paused content stays.
@@ -145,6 +148,7 @@ pub(crate) fn plan_write(
         }
         result => result?,
     }
+
     if standing.adoption == Adoption::Awaited {
         adopted::check_adoptable(existing, &desired)?;
     }
@@ -154,6 +158,7 @@ pub(crate) fn plan_write(
     if standing.adoption != Adoption::None {
         adopted::complete(&mut desired, existing, files)?;
     }
+
     // Compare before adding the revision annotation. Otherwise every unrelated publish would rewrite the `ConfigMap`
     // and trigger its watchers.
     let has_same_files = (&desired.data, &desired.binary_data) == (&existing.data, &existing.binary_data);
@@ -167,9 +172,12 @@ pub(crate) fn plan_write(
     if is_same {
         return Ok(ConfigMapWrite::UpToDate);
     }
+
     let digest = |map: &ConfigMap| map.annotations().get(PROJECTION_DIGEST_ANNOTATION).cloned();
     let reverts_edit = !has_same_files && digest(&desired) == digest(existing);
     desired.annotations_mut().extend([revision]);
+
+    // An immutable `ConfigMap` cannot get other content, so it is replaced.
     if existing.immutable == Some(true) {
         desired.metadata = ObjectMeta {
             name: desired.metadata.name,

@@ -108,6 +108,7 @@ pub(crate) async fn sync_config_map(
             return Ok(None);
         }
     }
+
     let existing = super::read(owner, name, context).await?;
     let first_values = FirstValues {
         owner,
@@ -120,6 +121,7 @@ pub(crate) async fn sync_config_map(
     {
         return Ok(Some(cause));
     }
+
     match with_unrecorded_deploys(files.clone(), existing.as_ref()) {
         Ok(files) => write_and_cache(owner, name, &files, existing, synced, context).await,
         Err(cause) => Ok(Some(cause)),

@@ -129,10 +129,12 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
             return report_stall(cluster, &status, &error, context).await;
         }
     };
+
     backup::start_if_requested(&observed, context).await;
     let governance = governance::reconcile_governance(&observed, context).await;
     let status = status::compute_status(&observed, &plan, &result, governance.as_ref(), &conditions::now());
     status::write(cluster, &status, context).await?;
+
     if result.bootstrapped {
         context.publish_event(cluster, bootstrapped_event(cluster)).await;
     }
@@ -144,6 +146,7 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
     for event in events {
         context.publish_event(cluster, event).await;
     }
+
     if result.stalled.is_some() {
         return Ok(Action::requeue(STALLED_REQUEUE_INTERVAL));
     }

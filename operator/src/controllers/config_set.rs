@@ -78,6 +78,7 @@ pub async fn run(
         let set = request.spec.config_set_ref.as_ref();
         set.map(|set| ObjectRef::new(&set.name).within(&namespace))
     };
+
     let (sets, backoffs) = (controller.store(), context.backoffs.clone());
     let namespace_dependents = move |namespace: &ConfigNamespace| {
         let is_crash_looping = delivery::crash_looping_revisions(namespace).is_some();
@@ -93,6 +94,7 @@ pub async fn run(
                     || backoffs.retry_count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
+
     controller
         .reconcile_on(context.request_changes.triggers(owning_set))
         .reconcile_on(context.namespace_changes.triggers(namespace_dependents))

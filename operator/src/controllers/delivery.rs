@@ -63,6 +63,7 @@ pub(super) async fn add_to_request_status(
     let Some((request, client)) = request.filter(|it| it.state == RequestState::Published).zip(client) else {
         return Ok(false);
     };
+
     let name = &object.spec.namespace_ref.name;
     let namespace = get_rollout_status(&object.namespace().unwrap_or_default(), name, context).await?;
     let old = object.status.as_ref().map_or(&[][..], |old| &old.conditions);
@@ -71,6 +72,7 @@ pub(super) async fn add_to_request_status(
     let is_undo_reported = stored_report
         .as_ref()
         .is_some_and(|stored| stored.reason == DeliveryReason::Undone);
+
     let own = context
         .stores()
         .namespaces
@@ -78,6 +80,7 @@ pub(super) async fn add_to_request_status(
     let descendants = own
         .map(|own| monitored_descendants(&own, context.stores()))
         .unwrap_or_default();
+
     let has_expired = request
         .undone
         .as_ref()
@@ -89,6 +92,7 @@ pub(super) async fn add_to_request_status(
         && stored_report
             .as_ref()
             .is_some_and(|stored| was_still_queued(stored, rollouts, !descendants.is_empty()));
+
     let report = match (&request.undone, &namespace) {
         // Only the first report of an expiry can tell whether the change was still queued.
         (Some(_), _) if has_expired && is_undo_reported => stored_report,
@@ -117,6 +121,8 @@ pub(super) async fn add_to_request_status(
             request_report(change, name, namespace, stored_report)
         }
     };
+
+    // The report so far covers this namespace, and the monitored ones below it count too.
     let revision = publish_index(request);
     let report = if let Some(undone) = &request.undone {
         let indexes = (revision, saturating_i64(undone.position.index));
@@ -130,6 +136,7 @@ pub(super) async fn add_to_request_status(
         let report = below::add_descendants(report, &descendants, revision);
         report.or_else(|| (was_in_progress && !descendants.is_empty()).then(finished))
     };
+
     let condition = Vec::from_iter(report.as_ref().map(DeliveryReport::condition));
     let condition = conditions::merge(old, &condition, status.observed_generation, &conditions::now());
     status.conditions.extend(condition);
@@ -324,6 +331,7 @@ async fn find_original_change(
     let Some(first_index) = first_revisions(status).min() else {
         return Ok(None);
     };
+
     let (first_index, published_index) = (first_index.unsigned_abs(), publish_index(request).unsigned_abs());
     let writes = client.list_publications_for_request_keys(&request.namespace, &request.id, first_index);
     let writes = match writes.await {
@@ -335,6 +343,7 @@ async fn find_original_change(
             all.await.map_err(Error::node("list what was published"))?
         }
     };
+
     let Some(written) = find_deciding_write(&writes, published_index, status) else {
         let finished = legacy_rollouts(status).iter().map(last_good_revision);
         let finished = finished.chain(status.watch_progress.iter().map(|watch| watch.delivered_revision));
@@ -343,6 +352,7 @@ async fn find_original_change(
             origin: ValueOrigin::Earlier,
         }));
     };
+
     let is_replaced = writes.last().is_some_and(|last| last.index > published_index);
     Ok(Some(PublishedChange {
         // The rollout of an undone change never finishes, so use an index that no rollout reaches.

@@ -139,6 +139,7 @@ fn accept<'a>(
         copy_content(attempt.attempted, &mut admitted);
         return left_to_operator(admitted);
     }
+
     let update = deploys.interpret(&stored.metadata, attempted, attempt.manager);
     let Some(update) = update.filter(|update| !update.is_by_hand() || attempt.has_other_content()) else {
         let is_discarded = annotation(&stored.metadata, PENDING_ANNOTATION).is_some() && !attempt.keeps_note();
@@ -150,6 +151,7 @@ fn accept<'a>(
         let warning = kept.map(str::to_owned);
         return decided(admitted, warning);
     };
+
     admitted.annotations_mut().remove(adoption::IGNORED_ANNOTATION);
     let is_undone = |phase: &Phase| update.is_by_deployer && matches!(phase, Phase::Undone(_));
     if update.is_repeat && deploys.pending().is_none_or(|pending| is_undone(&pending.phase)) {
@@ -157,6 +159,7 @@ fn accept<'a>(
         deploys.store(&mut admitted);
         return Planned::RepeatedDeploy(Box::new(Admitted::new(admitted, warning)));
     }
+
     Planned::NewDeploy(Box::new(NewDeploy {
         attempt,
         owner,

@@ -84,6 +84,8 @@ pub(super) async fn read(
     let maps = Api::<ConfigMap>::namespaced(client.clone(), namespace);
     let collection = Request::new(ConfigNamespace::url_path(&(), Some(namespace)));
     let names: BTreeSet<_> = references.iter().map(|reference| reference.name.clone()).collect();
+
+    // Hints from earlier pods let the likely reads run alongside the list.
     let (mut early_reads, mut hinted) = (Vec::new(), BTreeSet::new());
     for name in &names {
         let hint = HINTS.lock().get(&format!("{namespace}/{name}")).cloned();
@@ -97,6 +99,8 @@ pub(super) async fn read(
         join_all(early_reads),
     )
     .await;
+
+    // The list comes from a cache, so it only names the owners that still have to be read.
     let (mut owners, mut unread) = (owners?, BTreeSet::new());
     for owner in cached?.items {
         let is_relevant = owner.watches(pod) || names.iter().any(|name| owner.projects(name));
@@ -105,6 +109,7 @@ pub(super) async fn read(
         }
     }
     owners.extend(get_all(client, &collection, &unread).await?);
+
     let mut deployable = BTreeSet::new();
     for (name, lacks_deploy) in names.iter().zip(lacks_deploy) {
         let accepts_deploys = owners
@@ -119,6 +124,7 @@ pub(super) async fn read(
             deployable.insert(name.clone());
         }
     }
+
     owners.sort_by(|a, b| a.metadata.name.cmp(&b.metadata.name));
     let rollouts = owners
         .into_iter()

@@ -123,6 +123,7 @@ async fn relay_spec_and_reviews(
 ) -> Result<(), Error> {
     let (uid, cache) = (cluster.uid().unwrap_or_default(), context.result_cache());
     let signer = StampSigner::new(cluster, client, context);
+
     match plan(cluster, &result.live) {
         Plan::NoChange => {}
         Plan::Drifted(fields) => result.drifted_fields = Some(fields),
@@ -144,12 +145,14 @@ async fn relay_spec_and_reviews(
                 result.live = read_live_governance(client).await?;
                 response
             };
+
             if let CommandResult::Refused(reason, message) = response {
                 let cause = with_restamp_hint(cluster, Cause::from_code(&reason, message));
                 result.record_rejection(&command, cause);
             }
         }
     }
+
     if let Some(pending) = &result.live.pending {
         let relayed = relay_reviews(
             &uid,

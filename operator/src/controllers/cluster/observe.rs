@@ -53,6 +53,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         secret(names.operator_client_secret()).await?,
         secret(names.bootstrap_secret()).await?,
     );
+
     let (uid, original_uid) = (cluster.uid().unwrap_or_default(), names::original_uid(cluster));
     let ca_secret = stored_ca.as_ref();
     let id = resolve_cluster_id(cluster, ca_secret);
@@ -60,6 +61,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     let pod_count = node_count(cluster).max(stateful_set.as_ref().map_or(0, spec_replicas));
     let addresses = context.node_clients().addresses(cluster, pod_count);
     let (claims, has_claims) = volumes::observe(&names, addresses.len(), context).await?;
+
     let certificate_state = |secret: Option<&Secret>, nodes, hosts| {
         let subjects = resources::secrets::CertificateSubjects {
             cluster_id: &id,
@@ -68,10 +70,12 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         };
         resources::secrets::check_renewal(secret_state(secret, ca_secret, &original_uid), secret, &subjects)
     };
+
     let mut resolved = image::with_resolved_image(cluster, stateful_set.as_ref(), &context.node_image);
     let (serving_certificate, deferred_tls) =
         certificate::observe(&mut resolved, stateful_set.as_ref(), ca_secret, nodes.as_ref(), context).await?;
     let hosts = tls::managed_hosts(&resolved);
+
     let mut observed = Observed {
         cluster: resolved,
         recovery: ca_secret.and_then(secrets::recorded_recovery),
@@ -108,20 +112,24 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         nodes: addresses,
         id,
     };
+
     observed.node_statuses = fetch_node_statuses(&observed, context).await?;
     observed.desired_tls = client_tls::desired(&observed, jiff::Timestamp::now());
     observed.unreachable_for = context.unreachable_nodes().record(&uid, &observed.node_statuses);
     observed.node_losses = node_loss::observe(&observed, context).await?;
     observed.zones = placement::observe_zones(&observed, context).await;
+
     let issuer = context.token_issuers.get(&context.client).await;
     observed.is_eks = issuer.as_ref().is_some_and(TokenIssuer::is_eks);
     if let Some(issuer) = &issuer {
         observed.previous_issuer = PreviousIssuer::observe(&names, issuer, context).await?;
     }
+
     let assigns_ids = context.platform_assigns_pod_ids().await?;
     observed.resources_to_apply = resources_to_apply(&observed, issuer.as_ref(), assigns_ids, context)?;
     let conflicts = conflicting_resources(&observed, context).await?;
     observed.name_conflicts.extend(conflicts);
+
     if !observed.is_bootstrapped() {
         let key = stamp_keys::current_key(&context.client, &context.namespace).await;
         observed.bootstrap_stamp_key = Some(key.map_err(|error| with_causes(&error)));
@@ -153,12 +161,14 @@ fn resources_to_apply(
     if is_terminating {
         return Ok(None);
     }
+
     let with_previous_issuer = |mut desired: Vec<DynamicObject>| {
         if let Some(previous) = &observed.previous_issuer {
             previous.add_to(&ClusterNames::for_cluster(cluster), &mut desired);
         }
         desired
     };
+
     if cluster.spec.paused {
         let Some(issuer) = token_issuer.filter(|_| set.is_some()) else {
             return Ok(None);
@@ -166,6 +176,7 @@ fn resources_to_apply(
         let desired = with_previous_issuer(vec![resources::token_issuer_resource(cluster, issuer)?]);
         return Ok(context.applied.is_due(&observed.uid(), &desired).then_some(desired));
     }
+
     let storage = set.and_then(statefulset::template_storage);
     let inputs = ResourceInputs {
         replicas: members::required_pod_count(observed),
@@ -180,6 +191,7 @@ fn resources_to_apply(
         offers_https: observed.desired_tls.has_port,
     };
     let desired = tls::adjust_for_certificate(observed, with_previous_issuer(desired_resources(cluster, &inputs)?));
+
     // Recreate a missing `StatefulSet` at once: without it the cluster loses its pods and stops serving reads.
     let is_stateful_set = |object: &DynamicObject| resources::is_kind(object, STATEFUL_SET_KIND);
     let is_missing = set.is_none() && desired.iter().any(is_stateful_set);

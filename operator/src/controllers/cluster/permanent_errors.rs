@@ -22,6 +22,7 @@ pub(super) fn stall_cause(error: &Error, cluster: &ConfmanCluster, operator_name
                 _ => None,
             }
         }
+
         Error::Courier(NodeClientError::Missing(_) | NodeClientError::Build(_)) => {
             let names = ClusterNames::for_cluster(cluster);
             let message = format!(
@@ -42,6 +43,7 @@ pub(super) fn stall_cause(error: &Error, cluster: &ConfmanCluster, operator_name
             );
             Some(Reason::DamagedSecret.with(message))
         }
+
         Error::Node { .. }
         | Error::Unsigned { .. }
         | Error::Randomness

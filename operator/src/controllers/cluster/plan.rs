@@ -31,6 +31,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
             phase: ClusterPhase::Deleting,
         };
     }
+
     // Stamp keys, certificates and the token issuer's keys expire, so no stall stops their renewal.
     let only_renewals = |phase| Plan {
         steps: stamp_key_steps(observed)
@@ -40,6 +41,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
             .collect(),
         phase,
     };
+
     if let Some(message) = other_cluster_secrets_message(observed) {
         if may_take_over_ca(observed) {
             let message = "the cluster keeps the CA of an earlier one of its name, which readers trust";
@@ -50,6 +52,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         }
         return only_renewals(ClusterPhase::Stalled(Reason::SecretsOfAnotherCluster.with(message)));
     }
+
     let build_bootstrap_request = match prepare_bootstrap(observed) {
         Ok(build_bootstrap_request) => build_bootstrap_request,
         Err(error) => return only_renewals(ClusterPhase::Stalled(Reason::InvalidSpec.with(error))),
@@ -62,6 +65,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     if let Some(phase) = check_ca(observed) {
         return only_renewals(phase);
     }
+
     let mut steps = stamp_key_steps(observed);
     steps.extend(secret_steps(observed));
     steps.extend(prunable_objects(observed).into_iter().map(Step::ProtectFromPruning));
@@ -70,6 +74,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     if can_create_pods(observed) {
         steps.extend(observed.resources_to_apply.clone().map(Step::Apply));
     }
+
     let phase = if observed.cluster.spec.paused {
         ClusterPhase::Paused
     } else if let Some(phase) = secrets::tls_phase(observed) {
@@ -250,6 +255,7 @@ fn plan_new_cluster(
     if let Some(phase) = adoption_phase(observed) {
         return phase;
     }
+
     // The first stamp key can be trusted only while the admission policies protect its `ConfigMap`.
     if let Some(Err(why)) = &observed.admission_enforcement {
         return ClusterPhase::Forming(Reason::AdmissionNotEnforced.with(why.clone()));
@@ -259,6 +265,7 @@ fn plan_new_cluster(
         Some(Err(why)) => return ClusterPhase::Forming(Reason::StampKeysMissing.with(why.clone())),
         None => return ClusterPhase::Forming(Reason::StampKeysMissing.with("there is no stamp key")),
     };
+
     // On a restore, the first node restores its volume and initialises the cluster; the others then join it.
     if observed.cluster.spec.restore_from.is_some() {
         let names = ClusterNames::for_cluster(&observed.cluster);
@@ -274,9 +281,11 @@ fn plan_new_cluster(
         let message = format!("{pod} restores the backup: kubectl -n {namespace} logs {pod} -c restore");
         return ClusterPhase::Forming(Reason::Restoring.with(message));
     }
+
     if let Some(message) = identity::missing_preset_message(&observed.cluster).filter(|_| observed.is_eks) {
         return ClusterPhase::Stalled(Reason::PresetRequired.with(message));
     }
+
     let unreachable_pods = observed.pods_where(|status| status.is_none());
     let Some(token) = observed.bootstrap_token.clone().filter(|_| unreachable_pods.is_empty()) else {
         let (node_count, reachable_count) = (observed.nodes.len(), observed.nodes.len() - unreachable_pods.len());
@@ -289,6 +298,7 @@ fn plan_new_cluster(
             "{reachable_count} of {node_count} nodes answer; waiting for {waiting_for}"
         )));
     };
+
     steps.push(Step::Initialise(Box::new(build_bootstrap_request(
         token,
         stamp_key.clone(),

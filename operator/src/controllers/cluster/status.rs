@@ -56,6 +56,7 @@ pub(super) fn compute_status(
     let is_bootstrapped = observed.is_bootstrapped() || result.bootstrapped;
     let (cluster, statuses) = (&observed.cluster, &observed.node_statuses);
     let leader = leader_id(statuses);
+
     let rejection = governance.and_then(|governance| governance.rejection.as_ref());
     let mut desired = desired_conditions(observed, plan, result, rejection);
     let timestamp = Timestamp::from_millis(now.0.as_millisecond());
@@ -65,6 +66,7 @@ pub(super) fn compute_status(
     desired.extend(placement::spread_condition(observed));
     desired.extend(stamp_key_condition(observed.stamp_keys_expiry, &old, now));
     desired.extend(governance.iter().flat_map(|governance| governance.conditions(cluster)));
+
     let generation = observed.cluster.meta().generation;
     let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
     if governance.is_none() {
@@ -81,6 +83,7 @@ pub(super) fn compute_status(
         };
         conditions.extend(old.conditions.iter().filter(is_governance).cloned());
     }
+
     let set = observed.stateful_set.as_ref();
     let mut next = ConfmanClusterStatus {
         observed_generation: generation,
@@ -101,6 +104,7 @@ pub(super) fn compute_status(
         endpoint: tls::client_url(cluster),
         ..old
     };
+
     client_tls::apply_to_status(observed, plan, &mut next);
     if let Some(governance) = governance {
         governance.apply_to_status(cluster, &mut next);
@@ -177,8 +181,10 @@ fn find_problems(
             }
         }
     }
+
     problems.extend(result.stalled.clone().map(Problem::stalled));
     problems.extend(distrust_problem(observed));
+
     if lacks_quorum(observed) {
         let detail = if not_serving.is_empty() {
             "the nodes follow different leaders"

@@ -33,6 +33,7 @@ pub(super) fn compute_status(
     let old = set.status.clone().unwrap_or_default();
     let mut next = old.clone();
     let mut verification = None;
+
     if !matches!(edit_state, EditState::Wait(..) | EditState::Stall(..)) {
         let name = observed.desired_request.as_ref().map(PublishRequest::name_any);
         let has_request =
@@ -41,6 +42,7 @@ pub(super) fn compute_status(
         let last_state = old.request_state.clone().filter(|_| old.request == next.request);
         let current = observed.current_request.as_ref().and_then(stored_state);
         next.request_state = current.map(str::to_owned).or(last_state);
+
         let request_status = observed
             .current_request
             .as_ref()
@@ -49,15 +51,18 @@ pub(super) fn compute_status(
         next.effective = request_status
             .map(|status| status.effective.clone())
             .unwrap_or_default();
+
         // The evidence for the last edit outlives that edit's request.
         let kept = (old.request == next.request).then_some((&old.pull_requests, &old.conditions));
         let evidence = request_status.map(|it| (&it.pull_requests, &it.conditions)).or(kept);
         next.pull_requests = evidence.map(|(pulls, _)| pulls.clone()).unwrap_or_default();
         verification =
             evidence.and_then(|(_, conditions)| pull_request_condition(conditions, request_status.is_some()));
+
         // Admission prunes these keys, so leave out those that are being handed over.
         let is_own = |key: &&String| observed.has_key(key) || !observed.is_listed_elsewhere(key);
         next.published_keys = managed_keys.iter().filter(is_own).cloned().collect();
+
         // Keep a drifted key listed until it matches again, even after a new edit, so that the next request's
         // `reason` can list the drifted keys that it overwrites.
         let differing = observed.comparison.iter().flat_map(|comparison| &comparison.differing);
@@ -74,6 +79,7 @@ pub(super) fn compute_status(
             .filter(|key| differing.contains(key.as_str()))
             .collect();
     }
+
     let is_lost = matches!(edit_state, EditState::Lost(_));
     if is_lost || matches!(edit_state, EditState::Live | EditState::Expired | EditState::Drifted(_)) {
         let earlier = observed.earlier_cluster_id().filter(|_| is_lost);
@@ -84,12 +90,14 @@ pub(super) fn compute_status(
     if let EditState::Drifted(keys) | EditState::Overtaken(keys) = edit_state {
         next.drifted_keys.clone_from(keys);
     }
+
     let mut desired = state_conditions(observed, edit_state, &next);
     let is_stalled = desired.iter().any(|condition| condition.type_ == "Stalled");
     next.pending_keys = pending_keys(observed, &next, is_stalled);
     desired.extend(conflict_condition(observed));
     desired.extend(pruned_condition(observed, &plan.ownership));
     desired.extend(verification);
+
     next.observed_generation = set.metadata.generation;
     next.conditions = conditions::merge(&old.conditions, &desired, set.metadata.generation, now);
     next
@@ -130,12 +138,14 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
             .with(format!("request {request} is being submitted"))
             .reconciling()
     };
+
     match (edit_state, &observed.current_request) {
         (EditState::Wait(cause), _) if let Some(advice) = recover_advice(observed) => {
             cause.reason.with(format!("{}. {advice}", cause.message)).reconciling()
         }
         (EditState::Wait(cause), _) => cause.reconciling(),
         (EditState::Stall(cause), _) => cause.stalled(),
+
         (EditState::Live | EditState::Expired, Some(current))
             if let Some(failed) =
                 find_condition(current, "Stalled").filter(|stalled| stalled.reason == Reason::ExpiryFailed) =>
@@ -149,6 +159,7 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
                 format!("Expired: the time of request {request} is over. To publish it again, {resubmit_hint}");
             Reason::Expired.with(message).ready()
         }
+
         (EditState::PruneConflict(keys), _) => {
             let keys = format_list(keys.iter().cloned());
             let message = format!(
@@ -166,6 +177,7 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
         (EditState::Lost(keys), _) => Reason::OfAnotherCluster
             .with(lost_message(observed, keys, status))
             .stalled(),
+
         // The live values may be older than those of the applications, so they must not get into Git.
         (EditState::Drifted(keys), _) if let Some(advice) = recover_advice(observed) => {
             let keys = format_list(keys.iter().cloned());
@@ -196,12 +208,14 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
             );
             drifted_conditions(&Reason::ChangedElsewhere.with(message))
         }
+
         (EditState::NeedsRequest | EditState::NeedsRenewal(_), _) | (EditState::Requested, None) => submitting(),
         (EditState::AwaitsCommit(_), _) => {
             let message = "this edit prunes, so it waits a few seconds for the rest of its commit";
             Reason::Submitting.with(message).reconciling()
         }
         (EditState::AwaitsSuppliers, _) => supplier_conditions(&observed.suppliers),
+
         (EditState::Overtaken(keys), _) => {
             let message = format!(
                 "changed from elsewhere while this edit waited: {}. To replace the live values, {resubmit_hint}",
@@ -218,6 +232,7 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
             let message = format!("request {request} is gone and was not published; {resubmit_hint}");
             reason.with(message).stalled()
         }
+
         (EditState::Requested, Some(current)) => request_conditions(current, &resubmit_hint).unwrap_or_else(submitting),
     }
 }
@@ -300,6 +315,7 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
     let describe = |condition: &Condition| format!("request {}: {}", request.name_any(), condition.message);
     let approved = find_condition(request, "Approved");
     let outdated = approved.filter(|approved| approved.reason == Reason::Outdated);
+
     if let Some(stalled) = find_condition(request, "Stalled").or(outdated) {
         // These messages have their own advice.
         if matches!(
@@ -314,6 +330,7 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
                 format!("the cluster was restored or recreated, and has lost request {name}; {resubmit_hint}");
             return Some(Reason::OfAnotherCluster.with(message).stalled());
         }
+
         // The request's message has the first violation.
         let violations = request.status.iter().flat_map(|status| &status.violations).skip(1);
         let violations: Vec<_> = violations
@@ -325,6 +342,7 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
         let message = message.collect::<Vec<_>>().join("; ");
         return Some(Cause::from_code(&stalled.reason, message).stalled());
     }
+
     if let Some(standby) = find_condition(request, "Ready").filter(|ready| ready.reason == Reason::Standby) {
         let cause = Reason::Standby.with(describe(standby));
         return Some(vec![
@@ -332,10 +350,12 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
             cause.condition("Approved", "True"),
         ]);
     }
+
     let Some(approved) = approved else {
         return find_condition(request, "Reconciling")
             .map(|reconciling| Cause::from_code(&reconciling.reason, describe(reconciling)).reconciling());
     };
+
     // Do not report waiting for approval as `Reconciling`, because tools that wait on that condition would time out.
     let status = if approved.status == "True" { "True" } else { "Unknown" };
     let cause = Cause::from_code(&approved.reason, describe(approved));

@@ -32,6 +32,7 @@ pub(crate) async fn execute(
     let names = ClusterNames::for_cluster(&observed.cluster);
     let pods = context.namespaced_api::<Pod>(&names.namespace);
     let claims = context.namespaced_api::<PersistentVolumeClaim>(&names.namespace);
+
     let event = match operation {
         Operation::AddMember { pod, address } => {
             let body = MembershipBody {
@@ -49,6 +50,7 @@ pub(crate) async fn execute(
             let removed = ok_or_record_error(client.change_membership(&body).await, result);
             removed.map(|_| ("MemberLeft", pod, "is no longer a member"))
         }
+
         Operation::TransferLeadership { pod } => {
             let transferred = ok_or_record_error(client.transfer_leader(&TransferBody::default()).await, result);
             transferred.map(|_| ("LeaderMoved", pod, "has transferred leadership"))
@@ -57,6 +59,7 @@ pub(crate) async fn execute(
             delete(&pods, pod, with_uid(Some(uid.clone())), DELETE_ACTION).await?;
             Some(("PodReplaced", pod, "is replaced to apply the current settings"))
         }
+
         Operation::RecreateVolume {
             pod,
             uid,
@@ -88,6 +91,7 @@ pub(crate) async fn execute(
             None
         }
     };
+
     if let Some((reason, pod, note)) = event {
         let (action, note) = (format!("{reason} {pod}"), format!("{pod} {note}"));
         result.events.push(EventSpec::normal(reason, action, note));

@@ -13,6 +13,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
     let (ordinal, loss) = nodes.find_map(|(ordinal, loss)| Some((ordinal, loss.as_ref()?)))?;
     let pod = &observed.nodes[ordinal].pod;
     let cause = loss.describe(pod);
+
     match loss {
         NodeLoss::HostNotReady(host) => {
             let message = format!(
@@ -32,6 +33,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
         }
         NodeLoss::VolumeLost => {}
     }
+
     // Do not wait for a voter that has lost its volume too: it can never catch up, and is replaced next.
     let has_volume = |other: usize| !matches!(observed.node_losses[other], Some(NodeLoss::VolumeLost));
     let others = (0..observed.nodes.len()).filter(|other| has_volume(*other) && members.is_voter(*other));
@@ -41,6 +43,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
         let message = format!("{cause}; it gets an empty one once {unhealthy} has caught up");
         return Some(PendingChange::new(Reason::VolumeLost, Vec::new(), message));
     }
+
     let recreate_volume = Operation::RecreateVolume {
         pod: pod.clone(),
         uid: observed.pods[ordinal].as_ref()?.uid.clone(),

@@ -83,6 +83,7 @@ pub(crate) fn plan_rolling_update(observed: &Observed, members: Option<&Membersh
         let message = format!("{progress}; {detail}");
         Some(PendingChange::new(Reason::RollingUpdate, operations, message))
     };
+
     if outdated.is_empty() {
         // The update is not over until the last old pod, which still serves, has terminated.
         let (last, _) = terminating.first()?;
@@ -94,11 +95,13 @@ pub(crate) fn plan_rolling_update(observed: &Observed, members: Option<&Membersh
     if !is_template_current(observed) {
         return change(Vec::new(), "the StatefulSet is being updated".to_owned());
     }
+
     let pod = |ordinal: usize| observed.nodes[ordinal].pod.as_str();
     let is_present = |ordinal: usize| observed.pods[ordinal].as_ref().is_some_and(|pod| !pod.is_terminating);
     let is_healthy =
         |ordinal: usize| !members.is_voter(ordinal) || (is_present(ordinal) && members.is_healthy(ordinal));
     let unhealthy: Vec<usize> = (0..pod_count).filter(|ordinal| !is_healthy(*ordinal)).collect();
+
     let replacement_order = |(ordinal, _): &&(usize, &ObservedPod)| {
         (
             members.is_leader(*ordinal),
@@ -117,12 +120,14 @@ pub(crate) fn plan_rolling_update(observed: &Observed, members: Option<&Membersh
         let detail = format!("waiting until {} has caught up", unhealthy.join(", "));
         return change(Vec::new(), detail);
     };
+
     let has_other_voter = (0..pod_count).any(|ordinal| ordinal != *next_ordinal && members.is_voter(ordinal));
     if members.is_leader(*next_ordinal) && has_other_voter {
         let leader = pod(*next_ordinal).to_owned();
         let detail = format!("{leader} is transferring leadership");
         return change(vec![Operation::TransferLeadership { pod: leader }], detail);
     }
+
     let replace = replace_operation(observed, *next_ordinal, observed_pod);
     change(vec![replace], format!("{} is replaced", pod(*next_ordinal)))
 }

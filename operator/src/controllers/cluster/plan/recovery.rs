@@ -110,6 +110,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
     if recovery.is_some_and(|recovery| recovery.lost_cluster_id == *consented_id) {
         return None;
     }
+
     let reject = |reason: Reason, message: String| Some(Cause { reason, message }.condition(RECOVERY_REFUSED, "True"));
     if *consented_id != observed.id {
         let message = format!(
@@ -118,6 +119,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
         );
         return reject(Reason::OtherCluster, message);
     }
+
     // Once refused, the annotation stays refused until it is removed. Otherwise consent that was given too early could
     // start a recovery during a brief outage months later.
     let status = observed.cluster.status.as_ref();
@@ -127,6 +129,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
     };
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
     let remove_command = format!("kubectl -n {namespace} annotate confmancluster {cluster} {CONSENT_ANNOTATION}-");
+
     let survivors = Survivors::from_observed(observed);
     if was_rejected(Reason::NothingLost)
         || has_quorum(&observed.node_statuses)
@@ -138,6 +141,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
         );
         return reject(Reason::NothingLost, message);
     }
+
     // This refusal also persists, so that consent given while all nodes were down does not recover from whichever node
     // happens to return first.
     if was_rejected(Reason::NothingLeft) || survivors.is_none() {
@@ -147,6 +151,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
         );
         return reject(Reason::NothingLeft, message);
     }
+
     None
 }
 
@@ -155,6 +160,7 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
     if has_quorum(&observed.node_statuses) {
         return None;
     }
+
     let survivors = Survivors::from_observed(observed);
     // If the membership is unknown, assume that every node is a voter.
     let is_missing_voter = |ordinal: usize| {
@@ -164,6 +170,7 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
             is_voter && !survivors.reachable.iter().any(|(reachable, _)| *reachable == ordinal)
         })
     };
+
     let loss = |ordinal: usize| {
         let pod = &observed.nodes[ordinal].pod;
         match (&observed.node_losses[ordinal], &observed.node_statuses[ordinal]) {
@@ -179,12 +186,15 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
         .filter(|ordinal| is_missing_voter(*ordinal))
         .filter_map(loss)
         .collect();
+
+    // Quorum can still return if the voters that are not known to be lost form a majority.
     let voters = survivors
         .as_ref()
         .map_or(observed.nodes.len(), |survivors| survivors.voters.len());
     if voters.saturating_sub(causes.len()) * 2 > voters {
         return None;
     }
+
     let causes = causes.join("; ");
     let Some(source) = survivors.and_then(|survivors| survivors.most_up_to_date_ordinal()) else {
         let message = format!(
@@ -192,6 +202,7 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
         );
         return Some(ClusterPhase::Stalled(Reason::QuorumLost.with(message)));
     };
+
     let (pod, id) = (&observed.nodes[source].pod, &observed.id);
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
     let message = format!(

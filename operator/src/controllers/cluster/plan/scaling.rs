@@ -14,6 +14,7 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
         let message = format!("{progress}; {detail}");
         Some(PendingChange::new(Reason::Scaling, operations, message))
     };
+
     let surplus = (desired..observed.nodes.len()).rev().find_map(|ordinal| {
         let member = members.member_at(ordinal)?;
         Some((observed.nodes[ordinal].pod.clone(), member.node_id.clone()))
@@ -22,15 +23,18 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
         let detail = format!("{pod} leaves");
         return change(vec![Operation::RemoveMember { pod, node_id }], detail);
     }
+
     if let Some(learner) = members.learner() {
         let joining = observed.nodes.iter().find(|node| node.peer_address == learner.address);
         let pod = joining.map_or(learner.address.as_str(), |node| node.pod.as_str());
         return change(Vec::new(), format!("{pod} catches up"));
     }
+
     let missing: Vec<_> = (0..desired)
         .filter(|ordinal| members.member_at(*ordinal).is_none())
         .collect();
     let first = *missing.first()?;
+
     // Add no member until all new nodes respond. Otherwise a node that cannot start would leave an even number of
     // voters.
     let unreachable = missing
@@ -42,10 +46,12 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
     if !unreachable.is_empty() {
         return change(Vec::new(), format!("waiting for {} to start", unreachable.join(", ")));
     }
+
     if let Some(unhealthy) = (0..desired).find(|ordinal| members.is_voter(*ordinal) && !members.is_healthy(*ordinal)) {
         let pod = &observed.nodes[unhealthy].pod;
         return change(Vec::new(), format!("waiting until {pod} has caught up"));
     }
+
     let node = &observed.nodes[first];
     if let Some(discard_volume) = discard_stale_volume(observed, first) {
         let detail = format!(
@@ -54,6 +60,7 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
         );
         return change(vec![discard_volume], detail);
     }
+
     let join = Operation::AddMember {
         pod: node.pod.clone(),
         address: node.peer_address.clone(),

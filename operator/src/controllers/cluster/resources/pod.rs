@@ -58,12 +58,14 @@ pub(super) fn pod_spec(
         image_pull_secrets: convert(&(!pull_secrets.is_empty()).then_some(pull_secrets))?,
         ..settings::scheduling_pod_spec(cluster, &pod_selector(names))?
     };
+
     let mut node = node_container(cluster, names, inputs.cluster_id);
     node.resources = convert(&cluster.spec.resources)?;
     for volume in config_volumes(cluster, names) {
         mount_config(&mut pod, &mut node, volume);
     }
     add_backups(&mut pod, &mut node, cluster, names);
+
     if let Some(secret) = &cluster.spec.encryption_key_secret_ref {
         // Mount the Secret as optional, like that of the API keys, since it may be created after the pods.
         let volume = secret_volume("sealing", optional_secret(&secret.name));
@@ -71,15 +73,18 @@ pub(super) fn pod_spec(
         let keys = format!("{directory}/{ENCRYPTION_KEYS_ENTRY}");
         append(&mut node.env, env_var("CONFMAN_SEALING_KEYS", &keys));
     }
+
     let directory = mount_config(&mut pod, &mut node, tls_volume(cluster, names));
     append(&mut node.env, env_var("CONFMAN_HTTPS_TLS_DIR", &directory));
     if !cluster.spec.serves_plain_http() {
         append(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
     }
+
     if let Some(volume) = forges_volume(cluster) {
         let directory = mount_config(&mut pod, &mut node, volume);
         append(&mut node.env, env_var("CONFMAN_FORGE_SECRETS_DIR", &directory));
     }
+
     // After a quorum recovery, every pod permanently has the `recover` init container. In the pod at `address`, it
     // turns the surviving volume into the new cluster. In the other pods it moves the lost cluster's data aside, even
     // if a machine returns with that data much later.
@@ -89,6 +94,7 @@ pub(super) fn pod_spec(
         let container = init_container(cluster, &node, "recover", arguments.into());
         append(&mut pod.init_containers, container);
     }
+
     pod.containers = vec![node];
     Ok(pod)
 }
@@ -106,17 +112,20 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
         failure_threshold,
         ..Probe::default()
     };
+
     let ports = PORTS.into_iter().chain([HTTPS_PORT]).map(|(name, port)| ContainerPort {
         name: Some(name.to_owned()),
         container_port: port.into(),
         ..ContainerPort::default()
     });
+
     Container {
         name: "node".to_owned(),
         image: Some(cluster.spec.image.clone()),
         args: Some(vec!["run".to_owned()]),
         env: Some(node_environment(cluster, names, cluster_id)),
         ports: Some(ports.collect()),
+
         // The startup probe allows five minutes, because opening a large volume is slow. After that, a node responds
         // immediately.
         startup_probe: Some(probe("/health", 1, None, Some(300))),
@@ -131,6 +140,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
             }),
             ..Lifecycle::default()
         }),
+
         security_context: Some(SecurityContext {
             allow_privilege_escalation: Some(false),
             read_only_root_filesystem: Some(true),
@@ -239,6 +249,7 @@ fn forges_volume(cluster: &ConfmanCluster) -> Option<Volume> {
                     }),
                     ..VolumeProjection::default()
                 };
+
                 let file = DownwardAPIVolumeFile {
                     path: format!("{forge}/url"),
                     field_ref: Some(ObjectFieldSelector {
@@ -255,6 +266,7 @@ fn forges_volume(cluster: &ConfmanCluster) -> Option<Volume> {
                 };
                 [credentials, url]
             });
+
     let sources: Vec<_> = sources.collect();
     (!sources.is_empty()).then(|| Volume {
         name: "forges".to_owned(),

@@ -106,12 +106,14 @@ pub(crate) fn environment_variables(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
     let observability = spec.observability.clone().unwrap_or_default();
     let webhooks = spec.webhooks.clone().unwrap_or_default();
     let network = spec.network.clone().unwrap_or_default();
+
     let discovery = spec.auth.as_ref().and_then(|auth| auth.service_account_key_discovery);
     let discovery = discovery.map(|discovery| match discovery {
         KeyDiscovery::Auto => "auto",
         KeyDiscovery::Always => "always",
         KeyDiscovery::Never => "never",
     });
+
     let number = |number: Option<i64>| number.map(|number| number.to_string());
     let variables = [
         ("CONFMAN_SNAPSHOT_LOG_BYTES", number(raft.snapshot_log_bytes)),
@@ -140,6 +142,7 @@ pub(crate) fn environment_variables(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
         ("CONFMAN_CONSOLE_URL", network.console_url.clone()),
         ("CONFMAN_LOG", observability.log),
     ];
+
     let env_vars = variables.into_iter().filter_map(|(name, value)| Some((name, value?)));
     let env_vars = env_vars.map(|(name, value)| env_var(name, &value));
     let env_vars = env_vars.chain(observability.tracing.iter().flat_map(tracing_variables));
@@ -204,6 +207,7 @@ pub(crate) fn scheduling_pod_spec(cluster: &ConfmanCluster, selector: &LabelSele
     } = cluster.spec.placement.clone().unwrap_or_default();
     let mut spread: Vec<TopologySpreadConstraint> = convert(&topology_spread_constraints)?;
     let mut affinity: Option<Affinity> = convert(&affinity)?;
+
     if spread.is_empty() {
         spread.extend([HOSTNAME_LABEL, ZONE_LABEL].map(|key| TopologySpreadConstraint {
             topology_key: key.to_owned(),
@@ -211,6 +215,7 @@ pub(crate) fn scheduling_pod_spec(cluster: &ConfmanCluster, selector: &LabelSele
             when_unsatisfiable: "ScheduleAnyway".to_owned(),
             ..TopologySpreadConstraint::default()
         }));
+
         // Also add anti-affinity, because the scheduler ignores both spread constraints on a Kubernetes node that lacks
         // either topology label, and many nodes have no zone.
         let separate_hosts = WeightedPodAffinityTerm {
@@ -229,9 +234,11 @@ pub(crate) fn scheduling_pod_spec(cluster: &ConfmanCluster, selector: &LabelSele
                 required_during_scheduling_ignored_during_execution: None,
             });
     }
+
     for constraint in &mut spread {
         constraint.label_selector = Some(selector.clone());
     }
+
     Ok(PodSpec {
         topology_spread_constraints: Some(spread),
         node_selector: (!node_selector.is_empty()).then_some(node_selector),

@@ -45,6 +45,7 @@ pub(super) fn stateful_set(
                 when_scaled: Some(deletion_policy),
             }),
             selector: pod_selector(names),
+
             template: PodTemplateSpec {
                 metadata: Some(ObjectMeta {
                     labels: Some(pod_labels(cluster, names)),
@@ -58,6 +59,7 @@ pub(super) fn stateful_set(
         }),
         status: None,
     })?;
+
     // Remove the `apiVersion` and `kind` that `k8s-openapi` adds to the claim template. The template is immutable, so
     // it must be applied exactly as it was first created.
     if let Some(Value::Object(claim)) = set.data.pointer_mut("/spec/volumeClaimTemplates/0") {
