@@ -133,6 +133,7 @@ impl ProblemType {
             | Rejection::StampKeyExpired { .. }
             | Rejection::StampReplayed
             | Rejection::WrongDecision { .. } => Self::InvalidStamp,
+
             Rejection::ClusterAlreadyInitialised { .. }
             | Rejection::NewerClusterVersion { .. }
             | Rejection::StaleGovernanceStamp
@@ -154,6 +155,7 @@ impl ProblemType {
             | Rejection::RolloutRefused { .. }
             | Rejection::NotCoveredByPullRequests { .. }
             | Rejection::VersionMismatch { .. } => Self::Conflict,
+
             Rejection::LooseningNeedsApproval { .. } | Rejection::ApprovalRequired { .. } => Self::ApprovalRequired,
             Rejection::BelowFloor { .. }
             | Rejection::ValidationFailed { .. }
@@ -161,6 +163,7 @@ impl ProblemType {
             | Rejection::PlainSecretInObject { .. }
             | Rejection::NotSealed { .. } => Self::ValidationFailed,
             Rejection::IdempotencyKeyReused => Self::IdempotencyKeyReused,
+
             Rejection::NotDelegated { .. }
             | Rejection::Forbidden { .. }
             | Rejection::NotHuman { .. }
@@ -169,6 +172,7 @@ impl ProblemType {
             | Rejection::ChannelClosed { .. }
             | Rejection::KeyNotAccepted { .. } => Self::Forbidden,
             Rejection::ManagedByKubernetes { .. } => Self::ManagedByKubernetes,
+
             Rejection::NamespaceNotFound { .. }
             | Rejection::DraftNotFound { .. }
             | Rejection::KeyNotFound { .. }
@@ -177,6 +181,7 @@ impl ProblemType {
             | Rejection::SchemaNotFound { .. }
             | Rejection::ApiKeyNotFound { .. }
             | Rejection::RequestNotFound { .. } => Self::NotFound,
+
             Rejection::SelfApproval { .. } => Self::SelfApproval,
             Rejection::DigestMismatch { .. } => Self::DigestMismatch,
             Rejection::PreconditionFailed | Rejection::RevisionMismatch { .. } => Self::PreconditionFailed,

@@ -803,6 +803,7 @@ impl PublishRequestView {
             request.undo_deadline(Workflow::MAX_UNDO_WINDOW),
             TemporaryView::from_request(&request),
         );
+
         let value = request.new_value().filter(|_| !sensitive);
         let json = value.map(|value| RawValue::from_string(value.to_json_text()));
         let (json, value_type) = (json.transpose().ok()?, request.new_value().map(ConfigValue::value_type));
@@ -811,9 +812,11 @@ impl PublishRequestView {
             .filter(|_| request.is_change_set())
             .map(KeyChangeView::from_change);
         let changes = changes.collect::<Option<_>>()?;
+
         let expected_revision = request.spec().and_then(|spec| spec.expected_revision);
         let (deletes_namespace, recovers_admins) = (request.deletes_namespace(), request.is_admin_recovery());
         let erasure = RequestErasureView::from_request(&request);
+
         let PublishRequest {
             id,
             object,
@@ -847,6 +850,7 @@ impl PublishRequestView {
             Subject::Key(spec) => (spec.to_version, spec.expected_version, None),
             Subject::Governance(change) => (None, None, for_released_clients(*change)),
         };
+
         Some(Self {
             id,
             object: object.map(|object| ObjectView {
@@ -865,6 +869,7 @@ impl PublishRequestView {
             governance,
             deletes_namespace,
             recovers_admins,
+
             digest,
             base_version,
             state,
@@ -877,6 +882,7 @@ impl PublishRequestView {
             resubmits,
             revised_by,
             sensitive,
+
             undo_window: terms.undo_window,
             auto_undo: terms.auto_undo,
             publish_at: terms.publish_at,
@@ -884,12 +890,14 @@ impl PublishRequestView {
             expires_after: terms.expires_after,
             standby: terms.standby,
             available_for: terms.available_for,
+
             temporary,
             erasure,
             undo_until,
             undone: undone.map(|undone| UndoneView::from_record(*undone)),
             pull_requests: pull_request_check.map(|check| PullRequestsView::from_check(*check)),
             steps: steps.into_iter().map(StepView::from_step).collect(),
+
             delivery: None,
             actions: Vec::new(),
             unreached: Vec::new(),

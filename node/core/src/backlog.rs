@@ -64,10 +64,12 @@ pub fn find_refusal<V: Snapshot>(
         }
         _ => return Ok(None),
     };
+
     let Some(detail) = cause else { return Ok(None) };
     let Some(cluster) = view.cluster()? else {
         return Ok(None);
     };
+
     // Apply refuses a stranger without describing the namespace, and answers a retry with its first outcome.
     let is_stranger = caller.is_some_and(|(actor, path)| {
         let actor = cluster.identity.resolve_actor(actor);
@@ -80,6 +82,7 @@ pub fn find_refusal<V: Snapshot>(
     if is_stranger || first_attempt.is_some() || !cluster.has(Feature::BacklogLimits) {
         return Ok(None);
     }
+
     // Released clients know this kind of rejection, and the operator keeps trying after it.
     Ok(Some(Rejection::RolloutRefused { detail }))
 }

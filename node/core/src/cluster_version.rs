@@ -154,6 +154,7 @@ impl Feature {
         match self {
             Self::SchemaReferences | Self::IdentityPresets | Self::RetiredStampKeys => 2,
             Self::Safeguards | Self::EffectiveViews | Self::ReviewRules | Self::Collaboration => 3,
+
             Self::ReleaseWithdraws
             | Self::ComposableSettings
             | Self::SettingsHistory
@@ -164,6 +165,7 @@ impl Feature {
             | Self::Contribution
             | Self::Revisions
             | Self::NestedKeys => 4,
+
             Self::EventDetails
             | Self::ErasurePlaces
             | Self::RolloutSettings
@@ -177,6 +179,7 @@ impl Feature {
             | Self::SchemaContent
             | Self::SchemaSpellings
             | Self::PublisherAddress => 5,
+
             Self::AdoptedConfigMaps
             | Self::LastingFailures
             | Self::HiddenChanges
@@ -187,7 +190,9 @@ impl Feature {
             | Self::SpringSettings
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
+
             Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts | Self::UnreviewedRequests => 7,
+
             Self::InstantRollbackRequests
             | Self::LateParents
             | Self::DeployTrials
@@ -198,6 +203,7 @@ impl Feature {
             | Self::DeployFloors
             | Self::UnprotectedChildren
             | Self::StagedDeploys => 8,
+
             Self::UnknownDeletions
             | Self::ManagedKeys
             | Self::CoAuthorSubjects

@@ -78,6 +78,7 @@ impl MemoryState {
                 self.applied_specs
                     .insert((kubernetes_namespace, name, spec_digest), request_id);
             }
+
             Change::PutNamespace(namespace) => {
                 Arc::make_mut(&mut self.namespaces).insert(namespace.path.clone(), Arc::new(*namespace));
             }
@@ -94,6 +95,7 @@ impl MemoryState {
             } => {
                 self.claims.remove(&(kubernetes_namespace, name));
             }
+
             Change::PutEntry(entry) => {
                 let own = self.entries.entry(entry.namespace.clone()).or_default();
                 own.insert(entry.key.clone(), entry);
@@ -112,6 +114,7 @@ impl MemoryState {
             Change::PutContentRevision { path, revision } => {
                 self.content_revisions.insert(path, revision);
             }
+
             Change::PutComment(comment) => self.put_comment(*comment),
             Change::PutDraft(draft) => {
                 self.drafts.insert((draft.namespace.clone(), draft.key.clone()), *draft);
@@ -119,15 +122,18 @@ impl MemoryState {
             Change::DeleteDraft { namespace, key } => {
                 self.drafts.remove(&(namespace, key));
             }
+
             Change::DeleteSchema(reference) => drop(self.schemas.remove(&reference)),
             Change::PutSchema(schema) => {
                 let SchemaReference { path, revision } = schema.reference.clone();
                 self.last_schema_revisions.insert(path, revision);
                 self.schemas.insert(schema.reference.clone(), *schema);
             }
+
             Change::PutApiKey(key) => {
                 self.api_keys.insert(key.name.clone(), *key);
             }
+
             Change::PutDelivery(delivery) => {
                 self.deliveries.insert(delivery.id.clone(), *delivery);
             }
@@ -138,6 +144,7 @@ impl MemoryState {
                 let row_key = (health.namespace.clone(), health.target.to_string());
                 self.target_health.insert(row_key, *health);
             }
+
             Change::PutIdempotency(record) => {
                 self.idempotency_expiries.insert((record.ends_at, record.key));
                 self.idempotency.insert(record.key, *record);
@@ -146,17 +153,20 @@ impl MemoryState {
                 self.idempotency_expiries.remove(&(ends_at, key));
                 self.idempotency.remove(&key);
             }
+
             Change::AppendAudit(event) => self.audit.push(*event),
             Change::ReplaceAudit(event) => {
                 if let Some(stored) = self.audit.iter_mut().find(|it| it.id == event.id) {
                     *stored = *event;
                 }
             }
+
             // These rows only serve queries. Apply never reads them, so they are not stored here.
             Change::ListInheritedEvent { .. }
             | Change::ListInheritedRun { .. }
             | Change::PutManagedKeys(_)
             | Change::DeleteManagedKeys { .. } => {}
+
             Change::PutSettingsRecord(record) => {
                 self.settings_records.insert((record.index, record.seq), *record);
             }

@@ -218,6 +218,7 @@ impl Command {
             | Self::RecoverCluster(_)
             | Self::CompareReplicas(_)
             | Self::RaiseClusterVersion(_) => 1,
+
             Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
@@ -290,6 +291,7 @@ impl Command {
             | Self::PublishDeploy(_)
             | Self::WithdrawDeploy(_)
             | Self::RecoverCluster(_) => true,
+
             Self::FinishSweep(command) => !matches!(command.sweep, Sweep::Retention),
             Self::MoveRollout(command) => !matches!(
                 command.step,
@@ -297,6 +299,7 @@ impl Command {
             ),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => true,
+
             Self::RecordDelivery(_)
             | Self::CompareReplicas(_)
             | Self::RaiseClusterVersion(_)
@@ -333,6 +336,7 @@ impl Command {
             Self::AddStampKey(command) => Some(&mut command.actor),
             Self::IssueApiKey(command) => Some(&mut command.actor),
             Self::RevokeApiKey(command) => Some(&mut command.actor),
+
             Self::ApproveRequest(command)
             | Self::RejectRequest(command)
             | Self::PublishApproved(command)
@@ -345,6 +349,7 @@ impl Command {
                 WithdrawCause::ByActor(review) => Some(&mut review.actor),
                 WithdrawCause::ByRequester(_) | WithdrawCause::ObjectDeleted => None,
             },
+
             Self::InitialiseCluster(_)
             | Self::RegisterStampKey(_)
             | Self::RetireStampKey(_)

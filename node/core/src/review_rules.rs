@@ -336,6 +336,7 @@ impl PullRequestSource {
         let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b"._-/".contains(&byte);
         let repository = &self.repository;
         let distinct_files: BTreeSet<_> = self.files.iter().filter(|file| is_relative_path(file)).collect();
+
         let checks = [
             (
                 is_valid_text(&self.forge),
@@ -382,6 +383,7 @@ impl PullRequestSource {
             ),
             (self.min_native_approvals <= MAX_COUNT, "minNativeApprovals", "0 to 16"),
         ];
+
         checks.into_iter().try_for_each(|(is_valid, field, constraint)| {
             require(is_valid, &format!("pullRequests.{field}"), constraint)
         })

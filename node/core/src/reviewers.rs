@@ -231,6 +231,7 @@ fn count_with_pull_request(
     let is_adopted = writers::is_adopted(request, identity);
     let pull_writers = pull.record.mapped_contributors(identity).filter(|_| !is_adopted);
     let contributors: Vec<_> = request.contributors.iter().chain(pull_writers).collect();
+
     // From cluster version 4, an approval in Confman counts for each pull request that its giver did not write.
     let (native_approvers, persons) = if pull.writers.is_empty() {
         (native.approvers.clone(), native.persons.clone())
@@ -241,6 +242,9 @@ fn count_with_pull_request(
         };
         own.count(&may_review)
     };
+
+    // There are two ways to count. Accounts with an alias add to the approvals in Confman; the others count only
+    // together with approvals on the forge.
     let counted_steps = request
         .approvals()
         .filter(|step| resolve_step_authors(identity, step).is_subset(&persons));
@@ -261,6 +265,7 @@ fn count_with_pull_request(
         contributors,
         identity,
     };
+
     // A rule of a descendant may match a key only under another spelling. Every pull request must then meet it.
     // So must a rule that matches inside a value.
     let applies = |required: &&RequiredRule| {
@@ -270,12 +275,14 @@ fn count_with_pull_request(
             || !request.effective_changes().any(|change| matches(change.key))
             || inside.any(|pattern| required.rule.keys.contains(pattern))
     };
+
     let is_unaliased = |login: &&Principal| !identity.aliases.contains_key(*login);
     let unaliased_writers = || pull.writers.iter().filter(is_unaliased);
     // A member without an alias could give one of the approvals in Confman to their own change.
     let min_native = usize::from(request.requirements.min_native_approvals);
     let min_native =
         min_native + usize::from(min_native > 0 && unaliased_writers().any(|it| pull.members.contains_key(it)));
+
     let count = |candidates: &Candidates<'_>, are_writers_distinct: bool| {
         let drops_extra =
             are_writers_distinct && pull.record.has_human_author && is_submitted_by_machine(request, identity);
@@ -293,6 +300,7 @@ fn count_with_pull_request(
             missing_native: min_native.saturating_sub(native_approvers.len()),
         }
     };
+
     let mixed = count(&mixed, writers::have_aliases(&pull.writers, identity));
     // Without aliases, accounts differ provably only from each other, so the forge's approvals must suffice alone.
     let on_forge = count(&on_forge, unaliased_writers().all(|it| pull.members.contains_key(it)));
@@ -428,10 +436,12 @@ fn count_native_approvals(
     if request.awaits_new_admins() {
         return new_admins::count_approvals(request, lineage, identity);
     }
+
     let candidates = native_candidates(request, identity);
     let approvers_with = |has_right: &dyn Fn(&Actor) -> bool| candidates.count(has_right);
     let may_review = |actor: &Actor| can_review(request, lineage, actor);
     let (approvers, persons) = approvers_with(&may_review);
+
     let has_admins = || {
         let has_admin_of = |lineage| {
             !approvers_with(&|actor| is_authorized(iter_lineage(lineage), actor, Action::Govern))
@@ -440,6 +450,7 @@ fn count_native_approvals(
         };
         has_admin_of(lineage) && has_admin_of(parent_lineage(lineage).unwrap_or(lineage))
     };
+
     // Publishers may give only the extra approvals. Admins must still give those that every governance change needs.
     let has_enough_admins = || {
         let is_admin = |actor: &Actor| {
@@ -452,6 +463,7 @@ fn count_native_approvals(
         };
         approvers_with(&is_admin).0.len() > usize::from(is_submitted_by_machine(request, identity))
     };
+
     let required = required_in_confman(request, lineage, identity);
     Approvals {
         approvers,

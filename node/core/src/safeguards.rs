@@ -243,6 +243,7 @@ impl RolloutRules {
             next.bake,
             DEFAULT_BAKE,
         ));
+
         let mut positions = Vec::new();
         for before in stages {
             let StageRules {
@@ -258,12 +259,14 @@ impl RolloutRules {
                 continue;
             };
             positions.push(position);
+
             // Moving a stage is a loosening: its workloads would keep the old `ConfigMap`, which a projection without
             // stages could then write.
             if after.config_map != *config_map {
                 let (from, to) = (config_map, &after.config_map);
                 found.push(Loosening::new(stored_text::stage_moves(&stage, from, to)));
             }
+
             let what = stored_text::soak_of(&stage);
             found.extend(match (*soak, after.soak) {
                 (None, Some(to)) if to < MAX_DEFAULT_SOAK => {
@@ -273,6 +276,7 @@ impl RolloutRules {
             });
             found.extend(health.find_loosenings(&after.health, &stage));
         }
+
         if !positions.is_sorted() {
             let order = next.stages.iter().map(|stage| stage.name.as_str());
             found.push(Loosening::new(stored_text::stages_reordered(name, order)));

@@ -82,6 +82,7 @@ impl Flattening<'_> {
             flat.push((name, node));
             return;
         }
+
         // Past a limit the import is rejected anyway, so stop flattening.
         let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::MAX_KEYS;
         let (separator, Node { line, text_line, value }) = (self.separator, node);
@@ -89,6 +90,7 @@ impl Flattening<'_> {
             let has_indexes = self.arrays == ArrayStyle::Index || value != Value::Null;
             lists.add_list(&name, has_indexes.then_some(separator));
         }
+
         let makes_folders = separator == FOLDER_SEPARATOR;
         if makes_folders && let Value::List(items) = &value {
             let warning = folders::check_list(&name, items, self.arrays);
@@ -98,6 +100,7 @@ impl Flattening<'_> {
             let warning = folders::check_text(&name, text);
             report.add_if_some(warning.map(|warning| warning.at_line(line).for_key(&name)));
         }
+
         let empty_text = Node::new(line, Value::Text(String::new()));
         match value {
             Value::Null if makes_folders => {
@@ -106,6 +109,7 @@ impl Flattening<'_> {
             }
             Value::Map(members) if makes_folders && members.is_empty() => flat.push((name, empty_text)),
             Value::List(items) if makes_folders && items.is_empty() => flat.push((name, empty_text)),
+
             Value::Map(members)
                 if is_within_limits && !members.is_empty() && self.can_split(&name, &members, report) =>
             {
@@ -114,6 +118,7 @@ impl Flattening<'_> {
                     let text = "the members are numbered from 0, so a nested export writes a list";
                     report.add(Message::note(text).at_line(line).for_key(&name));
                 }
+
                 // The object is there even if all its members are left out.
                 if makes_folders && members.iter().all(|(_, member)| member.value == Value::Null) {
                     flat.push((name.clone(), empty_text));
@@ -123,6 +128,7 @@ impl Flattening<'_> {
                     self.flatten_node(self.join(&name, &inner), member, flat, message, lists, report);
                 }
             }
+
             Value::List(items) if is_within_limits && !items.is_empty() && self.arrays != ArrayStyle::Keep => {
                 for (index, item) in items.into_iter().enumerate() {
                     let joined = match self.arrays {
@@ -135,6 +141,7 @@ impl Flattening<'_> {
                     self.flatten_node(joined, item, flat, message, lists, report);
                 }
             }
+
             leaf @ (Value::Null
             | Value::Bool(_)
             | Value::Number(_)

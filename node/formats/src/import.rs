@@ -78,10 +78,12 @@ impl ImportResult {
         if self.has_errors() {
             return Default::default();
         }
+
         let in_file: BTreeSet<&ConfigKey> = self.entries.keys().chain(&self.skipped).collect();
         let others: Vec<&ConfigKey> = own_keys.into_iter().filter(|key| !in_file.contains(key)).collect();
         let trailing = lists::trailing_items(in_file.iter().copied(), others.iter().copied());
         let trailing: BTreeSet<&ConfigKey> = trailing.into_values().flatten().collect();
+
         let (mut deleted, mut secrets, mut uncertain) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         let all_keys = in_file.iter().chain(&others);
         let items: BTreeSet<_> = all_keys.flat_map(|key| lists::positions(key.as_str(), &[])).collect();
@@ -90,6 +92,7 @@ impl ImportResult {
             let outermost = lists::positions(key.as_str(), &[]).next();
             outermost.is_some_and(|(list, index)| (0..index).any(|earlier| !items.contains(&(list, earlier))))
         };
+
         for &key in &others {
             match (self.lists.owner(key.as_str()), trailing.contains(key)) {
                 (Some(list), _) if self.skipped.iter().any(|skipped| skipped.as_str() == list) => false,
@@ -100,6 +103,7 @@ impl ImportResult {
                 (None, false) => false,
             };
         }
+
         let describe = |text: &str, keys: &BTreeSet<&ConfigKey>| {
             (!keys.is_empty()).then(|| format!("{text} {}", lists::summarize(keys)))
         };
@@ -253,6 +257,7 @@ impl Importer<'_> {
                 }
             }
         })?;
+
         let findings = Findings::scan(name, node, is_translation);
         // Placeholders are skipped too, so that they do not overwrite the real values.
         match (
@@ -278,6 +283,7 @@ impl Importer<'_> {
                 }
             }
         }
+
         vault_references::warn_of_unconverted(node, Path::Root(name), &mut self.report);
         let is_credential = !findings.credentials.is_empty();
         let mut resolver = ValueResolver {
@@ -289,12 +295,15 @@ impl Importer<'_> {
         let value = resolver
             .resolve(node)
             .map_err(|error| Message::error(error.to_string()))?;
+
+        // An earlier entry for the key stays if its value is the same, or if this duplicate must not replace it.
         if let (Some(earlier), Some(location)) = (self.imported.entries.get(&key), self.locations.get(&key))
             && (earlier.value == value
                 || !should_replace_duplicate(name, node.line, location, self.options, &mut self.report))
         {
             return Ok(());
         }
+
         let location = match node.line {
             0 => self.report.file.clone(),
             line => format!("{}:{line}", self.report.file),

@@ -44,14 +44,17 @@ pub(crate) fn parse(
         let text = format!("the file has more than {} bytes", limits::MAX_FILE_BYTES);
         return Err(Message::error(text));
     }
+
     let format = options.format.or(source.key.map(|_| Format::Raw));
     let format = format.or_else(|| Format::from_file_name(source.name));
     if format == Some(Format::Raw) {
         return Ok((Format::Raw, read_raw(source, options, report)?));
     }
+
     let text = read_text(source.bytes, format, options, report)?;
     let format = format.map_or_else(|| sniff_format(&text), Ok)?;
     let documents = parse_documents(&text, format, options, report)?;
+
     if let [list] = documents.as_slice()
         && object_list::is_list(list)
         && refine_format(format, list, options) == Format::ConfigMap
@@ -61,9 +64,11 @@ pub(crate) fn parse(
             object_list::read_members(list, &options.documents, report)?,
         ));
     }
+
     let Some(document) = select_documents(documents, format, options, report)? else {
         return Ok((format, Members::new()));
     };
+
     if options.key.is_none()
         && matches!(format, Format::Json | Format::Yaml)
         && let Some(items) = azure::find_items(&document, options, report)
@@ -75,6 +80,7 @@ pub(crate) fn parse(
             "the label is ignored, because the file is not read as an export from Azure",
         ));
     }
+
     let format = refine_format(format, &document, options);
     if format == Format::Consul {
         return Ok((format, consul::read_members(&document, options, report)?));
@@ -83,6 +89,7 @@ pub(crate) fn parse(
         let kind = config_map::manifest_kind(&document).unwrap_or_default();
         return Ok((format, config_map::read_members(&document, kind, report)?));
     }
+
     let mut members = split_into_keys(document, format, options, lists, report)?;
     for (name, node) in &mut members {
         vault_references::convert(name, node, report);
@@ -107,6 +114,7 @@ fn split_into_keys(
     if format == Format::Yaml && options.flatten.is_none() && options.key.is_none() {
         check_repeated_properties(&mut document, report);
     }
+
     if let Some(key) = &options.key {
         if Format::from_extension(key.as_str()).is_some_and(|named| named != Format::Json) {
             let text = "the key is named like a file, but gets the parsed value: a projection writes JSON, and Spring \
@@ -115,12 +123,14 @@ fn split_into_keys(
         }
         document.value = Value::Map(vec![(key.to_string(), document.clone())]);
     }
+
     let Value::Map(mut members) = document.value else {
         let message = Message::error("the top level is not an object, so it has no keys").at_line(document.line);
         return Err(message
             .suggest_option("key", "makes it the value of one key")
             .suggest_raw());
     };
+
     let Some(separator) = options.flatten.as_deref() else {
         return Ok(members);
     };
@@ -255,6 +265,7 @@ fn select_documents(
             .suggest("document", "1", "imports the first")
             .suggest("document", "1,2", "merges these in order, as Spring does for a profile"));
     }
+
     if numbers.len() > limits::MAX_DOCUMENTS {
         let text = format!("at most {} documents are merged", limits::MAX_DOCUMENTS);
         return Err(Message::error(text));
@@ -262,6 +273,7 @@ fn select_documents(
     if numbers.is_empty() {
         numbers.extend(1..=count);
     }
+
     let mut documents: Vec<_> = documents.into_iter().map(Some).collect();
     let mut selected = Vec::new();
     for number in numbers {
@@ -269,11 +281,13 @@ fn select_documents(
             let text = format!("document {number} is missing or named twice: the file has {count}");
             return Err(Message::error(text));
         };
+
         if format == Format::Ini {
             deduplicate_ini(&mut document, options, report);
         } else {
             deduplicate(&mut document, Path::Root(""), options, report);
         }
+
         // A condition would otherwise switch off all the merged keys, for a reader with other profiles.
         if !options.documents.is_empty()
             && let Some(conditions) = take_conditions(&mut document)
@@ -283,6 +297,7 @@ fn select_documents(
         }
         selected.push(document);
     }
+
     Ok(merge(selected, options, report))
 }
 

@@ -214,6 +214,7 @@ fn build_layer_groups<'l>(
     let keys = keys.map(|key| (KeyKind::classify(key, target), key));
     let mut keys: Vec<_> = keys.collect();
     keys.sort_by_key(|(kind, _)| *kind);
+
     let mut groups = Vec::new();
     for (kind, key) in keys.into_iter().rev() {
         let group = |document, is_for_profile: bool, properties| PropertyGroup {
@@ -232,6 +233,7 @@ fn build_layer_groups<'l>(
                 line,
             },
         };
+
         match kind {
             KeyKind::InactiveFile => {}
             KeyKind::File(file) => {

@@ -233,6 +233,7 @@ fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) ->
         outline,
     } = Analysis::new(&texts[0].1, digests[0], &documents, mode)?;
     drop(texts);
+
     for document in &mut documents {
         costs.instrument(&mut document.json, mode == CompileMode::Lenient);
     }
@@ -242,6 +243,7 @@ fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) ->
         mode,
         content_index: Arc::default(),
     };
+
     let mut validator = match builder.build(&documents[0], &documents[1..])? {
         Ok(validator) => validator,
         Err(error) if may_retry(mode, &patterns) => {
@@ -250,12 +252,14 @@ fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) ->
         }
         Err(error) => return Err(to_schema_error(&error, &patterns, mode)),
     };
+
     let sizes = patterns
         .keys()
         .map(|pattern| regex_bytes(pattern, mode.pattern_size_limit()));
     validator.memory_bytes = sizes.fold(validator.memory_bytes, u64::saturating_add);
     validator.memory_bytes = validator.memory_bytes.saturating_add(outline.memory_bytes() as u64);
     validator.outline = outline;
+
     let mut summary = summary?;
     if let Some(index) = content_index {
         let built = builder.build(&index, &documents);
@@ -264,6 +268,8 @@ fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) ->
         validator.set_content_index(built);
     }
     drop((builder, documents));
+
+    // If a `contentSchema` is all that failed, lenient mode may still compile it.
     if summary.content_error.is_some()
         && may_retry(mode, &patterns)
         && let Ok((mut lenient, validator)) = compile_in_mode(source, keeps_ids, CompileMode::Lenient)
@@ -300,6 +306,7 @@ impl Analysis {
         let graph = SchemaGraph::build(documents, &registry, text.len())?;
         let order = analysis::topological_order(&graph)?;
         analysis::check_placement(&graph)?;
+
         let patterns = collect_patterns(&graph);
         if patterns.len() > MAX_DISTINCT_PATTERNS {
             let what = "different regular expressions";
@@ -308,6 +315,7 @@ impl Analysis {
         for (pattern, pointer) in &patterns {
             check_pattern_size(pattern, pointer)?;
         }
+
         let is_version_one = mode == CompileMode::Strict && version_one::is_v1_compatible(text, &graph, &order);
         let costs = SubschemaCosts::new(&graph, &order.leaves_first);
         // A schema that 0.1.0 compiled may already be bound to a namespace and must keep compiling, so it is not
@@ -317,6 +325,7 @@ impl Analysis {
         Budget::Full
             .run(|| charge(upfront_steps))
             .map_err(|BudgetExhausted| too_complex_error())?;
+
         let root_subschemas = analysis::root_subschemas(&graph);
         let relates_keys = |index: &usize, ignored: &[&str]| {
             let subschema = &graph.subschemas[*index];
@@ -327,6 +336,7 @@ impl Analysis {
                     .iter()
                     .any(|edge| edge.applies == AppliesTo::SameValueConditionally)
         };
+
         let rules = analysis::effective_rules(&graph, &order.leaves_first);
         let reachable = analysis::reachable_subschemas(&graph);
         let compile_name_pattern = |pattern: &str| compile_pattern(pattern, "", CompileMode::Strict).ok();
@@ -351,6 +361,7 @@ impl Analysis {
                 .any(|index| has_untranslated_pattern(&graph.subschemas[*index])),
             ineffective: IneffectiveKeywords::find(&graph, &order.leaves_first, &reachable, &compile_name_pattern),
         });
+
         if let Ok(summary) = &mut summary {
             summary.setting_scope = SettingScope::find(&graph, &summary.key_names);
         }
@@ -524,6 +535,7 @@ fn build_rule_tables(
         if edges().all(|edge| rules[edge.target] == KeyRules::default()) {
             continue;
         }
+
         patterns += subschema.property_name_patterns().count();
         if patterns > MAX_PATTERNS {
             let what = "patternProperties next to x-confman keywords";
@@ -533,6 +545,7 @@ fn build_rule_tables(
             let what = "subschemas that apply x-confman keywords to keys";
             return Err(SchemaError::too_many(&subschema.pointer, what, MAX_SUBSCHEMAS));
         }
+
         let mut table = KeyRuleTable::default();
         for edge in edges() {
             let rules = rules[edge.target].clone();
@@ -549,15 +562,18 @@ fn build_rule_tables(
                 table.additional = rules;
             }
         }
+
         // A name without rules only serves to exempt its key from `additionalProperties`.
         if table.additional == KeyRules::default() {
             table.by_name.retain(|_, rules| *rules != KeyRules::default());
         }
+
         let entry_bytes =
             |rules: &KeyRules| 2 * size_of::<(String, KeyRules)>() + rules.deprecated.as_ref().map_or(0, String::len);
         let names = table.by_name.keys().map(String::len);
         table.memory_bytes += table.rules().map(entry_bytes).chain(names).sum::<usize>();
         tables.push(table);
     }
+
     Ok((tables, compiled))
 }

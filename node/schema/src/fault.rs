@@ -181,15 +181,18 @@ fn describe_error(error: &ValidationError<'_>) -> String {
                 format!("is not of type {}", expected.join(" or "))
             }
         },
+
         ValidationErrorKind::Pattern { pattern } => format!("does not match {pattern:?}"),
         ValidationErrorKind::Format { format } => format!("is not a valid {format}"),
         ValidationErrorKind::Enum { options } => format!("is not one of {options}"),
         ValidationErrorKind::Constant { expected_value } => format!("is not {expected_value}"),
+
         ValidationErrorKind::Minimum { limit } => format!("is less than {limit}"),
         ValidationErrorKind::Maximum { limit } => format!("is greater than {limit}"),
         ValidationErrorKind::ExclusiveMinimum { limit } => format!("is not greater than {limit}"),
         ValidationErrorKind::ExclusiveMaximum { limit } => format!("is not less than {limit}"),
         ValidationErrorKind::MultipleOf { multiple_of } => format!("is not a multiple of {multiple_of}"),
+
         ValidationErrorKind::MinLength { limit } => format!("has fewer than {limit} characters"),
         ValidationErrorKind::MaxLength { limit } => format!("has more than {limit} characters"),
         ValidationErrorKind::MinItems { limit } => format!("has fewer than {limit} items"),
@@ -198,17 +201,20 @@ fn describe_error(error: &ValidationError<'_>) -> String {
         ValidationErrorKind::MaxProperties { limit } => format!("has more than {limit} properties"),
         ValidationErrorKind::UniqueItems => "has an item twice".to_owned(),
         ValidationErrorKind::Contains => "does not contain as many of the items as it must".to_owned(),
+
         ValidationErrorKind::AnyOf { .. } => "satisfies none of the alternatives of anyOf".to_owned(),
         ValidationErrorKind::OneOfNotValid { .. } => "satisfies none of the alternatives of oneOf".to_owned(),
         ValidationErrorKind::OneOfMultipleValid { .. } => "satisfies several alternatives of oneOf".to_owned(),
         ValidationErrorKind::Not { .. } => "satisfies what the schema excludes with not".to_owned(),
         ValidationErrorKind::FalseSchema => "is not allowed here".to_owned(),
+
         ValidationErrorKind::PropertyNames { error } => {
             let name = error.instance().as_str().unwrap_or_default();
             format!("the name {name:?} {}", describe_error(error))
         }
         ValidationErrorKind::Custom { .. } => "not one of the allowed values".to_owned(),
         ValidationErrorKind::AdditionalItems { limit } => format!("has more than {limit} items"),
+
         kind @ (ValidationErrorKind::AdditionalProperties { .. }
         | ValidationErrorKind::BacktrackLimitExceeded { .. }
         | ValidationErrorKind::RegexEngineFailure { .. }

@@ -65,6 +65,7 @@ pub(super) fn new_violations(
     let Ok(validator) = &schema.validator() else {
         return vec![too_large_violation("the schema cannot be compiled again")];
     };
+
     let validation = Validation {
         schema,
         validator,
@@ -72,15 +73,18 @@ pub(super) fn new_violations(
         bound_at,
         applications,
     };
+
     let existing = LazyCell::new(|| {
         let found = before.and_then(|before| validation.find(before, u64::MAX).ok());
         let fingerprints = found.into_iter().flatten().map(|finding| finding.fingerprint);
         fingerprints.collect::<BTreeSet<_>>()
     });
+    // If there are too many errors to list and none is certain to be new, list them again without the limit.
     let found = match validation.find(after, MAX_LISTED_ERRORS) {
         Err(Exhausted::Listing) if !validation.has_new_finding(after, &existing) => validation.find(after, u64::MAX),
         found => found,
     };
+
     match found {
         Ok(found) => {
             let new = found.into_iter().filter(|it| !existing.contains(&it.fingerprint));

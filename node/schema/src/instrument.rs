@@ -68,6 +68,7 @@ impl SubschemaCosts {
         // number of edges, and the steps of `patternProperties`.
         let mut expanded = vec![(0_u64, 0_u64); graph.subschemas.len()];
         let (mut subschemas, mut validator_bytes) = (BTreeMap::new(), 0_u64);
+
         for &index in leaves_first {
             let subschema = &graph.subschemas[index];
             let mut surcharge = own_surcharge(subschema);
@@ -77,6 +78,7 @@ impl SubschemaCosts {
                 (sum.0.saturating_add(edges), sum.1.saturating_add(name_steps))
             });
             expanded[index] = (edges, name_steps);
+
             // For `unevaluated…`, `anyOf` and `oneOf` the compiler expands references, to track evaluated members and
             // to distinguish alternatives.
             let steps_per_edge = if subschema.has_unevaluated_keyword() {
@@ -86,12 +88,14 @@ impl SubschemaCosts {
                 let has = |keyword: &str| subschema.json.get(keyword).is_some();
                 4 * u64::from(has("anyOf") || has("oneOf"))
             };
+
             // Boolean schemas, and `$ref`s whose siblings are ignored, cannot carry the cost keyword, so their parent
             // is charged instead.
             let children = subschema.edges.iter().map(|edge| &graph.subschemas[edge.target]);
             let keywordless = children.filter(|child| child.json.is_boolean() || child.ref_overrides_siblings());
             let own_steps = COMPILE_STEPS * (1 + keywordless.count() as u64);
             let compile_steps = edges.saturating_mul(steps_per_edge).saturating_add(own_steps);
+
             let is_free = subschema.edges.is_empty()
                 && surcharge.per_text_byte == 0
                 && surcharge.quoted_bytes <= MAX_UNCHARGED_QUOTED_BYTES;
@@ -105,6 +109,7 @@ impl SubschemaCosts {
             };
             subschemas.insert(std::ptr::from_ref(subschema.json), costs);
         }
+
         // In the worst case, every subschema inherits every `x-confman-deprecated` message.
         let rules = graph.subschemas.iter().map(|subschema| &subschema.rules);
         let messages = rules.filter_map(|rules| rules.deprecated.as_ref());

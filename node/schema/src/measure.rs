@@ -65,6 +65,7 @@ pub(super) fn regex_steps_per_char(pattern: &str) -> u64 {
                 continue;
             }
             ')' if groups.len() > 1 => groups.pop().map_or(0, |(total, atom)| total.saturating_add(atom)),
+
             '{' => {
                 let (times, remainder) = rest.as_str().split_once('}').unwrap_or_default();
                 let max_count = times.rsplit(',').find_map(|count| count.trim().parse::<u64>().ok());
@@ -76,6 +77,7 @@ pub(super) fn regex_steps_per_char(pattern: &str) -> u64 {
                 1
             }
             '*' | '+' | '?' => continue,
+
             '[' => {
                 let mut is_escaped = false;
                 // A character class is a single state.
@@ -93,11 +95,13 @@ pub(super) fn regex_steps_per_char(pattern: &str) -> u64 {
             }
             _ => 1,
         };
+
         if let Some((total, previous_atom)) = groups.last_mut() {
             *total = total.saturating_add(*previous_atom);
             *previous_atom = atom;
         }
     }
+
     groups
         .into_iter()
         .fold(0, |all, (total, atom)| all.saturating_add(total).saturating_add(atom))

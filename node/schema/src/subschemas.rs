@@ -230,16 +230,19 @@ impl<'a> SchemaGraph<'a> {
     ) -> Result<(), SchemaError> {
         let pointer = join(&self.subschemas[index].pointer, keyword);
         self.check_path_limits(&pointer)?;
+
         if let ("$ref" | "$dynamicRef" | "$recursiveRef", Some(reference)) = (keyword, value.as_str()) {
             self.references.push((index, keyword, reference));
             return Ok(());
         }
+
         let Some((applicator, since)) = vocabulary::lookup_applicator(keyword, value.is_array()) else {
             if !vocabulary::DATA_KEYWORDS.contains(&keyword) && !confman::is_confman_keyword(keyword) {
                 self.record_skipped(pointer, value);
             }
             return Ok(());
         };
+
         let parent = &self.subschemas[index];
         let (base, draft) = (Arc::clone(&parent.base_uri), parent.draft);
         let is_ignored = draft < since || parent.ref_overrides_siblings();
@@ -260,6 +263,7 @@ impl<'a> SchemaGraph<'a> {
                 return Ok(());
             }
         };
+
         for (pointer, child, applies) in children {
             if !is_schema(child) {
                 self.check_path_limits(&pointer)?;
@@ -297,12 +301,14 @@ impl<'a> SchemaGraph<'a> {
             }
             targets.push(target.ok());
         }
+
         let mut anchors = BTreeMap::<&str, Vec<usize>>::new();
         for (index, subschema) in self.subschemas.iter().enumerate() {
             for name in dynamic_anchors(subschema.json) {
                 anchors.entry(name).or_default().push(index);
             }
         }
+
         let mut count = 0;
         for (&(index, keyword, reference), target) in self.references.iter().zip(targets) {
             let Some(target) = target else { continue };
@@ -315,10 +321,12 @@ impl<'a> SchemaGraph<'a> {
                 .map_or((AppliesTo::SameValue, std::slice::from_ref(&target)), |all| {
                     (AppliesTo::SameValueConditionally, all)
                 });
+
             count += candidates.len();
             if count > MAX_SUBSCHEMAS_V2 {
                 return Err(SchemaError::too_many("", "targets of references", MAX_SUBSCHEMAS_V2));
             }
+
             let is_ignored = is_ref_keyword_ignored(&self.subschemas[index], keyword);
             self.subschemas[index]
                 .edges
@@ -344,9 +352,11 @@ impl<'a> SchemaGraph<'a> {
              and refer to it as confman:/PATH?revision=N";
         const EXTERNAL: &str = "points outside the document, and nothing is fetched: store that schema and refer to it as \
              confman:/PATH?revision=N";
+
         if reference.is_empty() {
             return Ok(Err("is empty; \"#\" is the whole schema"));
         }
+
         let resolver = registry.resolver(self.subschemas[index].base_uri.as_ref().clone());
         let uri = reference.split_once('#').map_or(reference, |(uri, _)| uri);
         let document = resolver.lookup(if uri.is_empty() { "#" } else { uri });
@@ -356,6 +366,7 @@ impl<'a> SchemaGraph<'a> {
         };
         let (json, within, draft) = document.into_inner();
         let base = within.base_uri();
+
         let same_uri = self.resources.get(base.as_str()).map(Vec::as_slice).unwrap_or_default();
         let is_different = |other: &Value| !std::ptr::eq(other, json) && other != json;
         let differs = || same_uri.iter().copied().any(is_different);
@@ -363,6 +374,7 @@ impl<'a> SchemaGraph<'a> {
         if *known.or_insert_with(differs) {
             return Ok(Err("is ambiguous: two schemas have that $id"));
         }
+
         let document = self.add_subschema(registry, json, format!("{uri}#"), base, draft)?;
         let target = resolver.lookup(reference).ok();
         let Some(target) = target.filter(|target| is_schema(target.contents())) else {

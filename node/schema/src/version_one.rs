@@ -147,6 +147,7 @@ fn max_child_evaluations(subschemas: &[Subschema<'_>], leaves_first: &[usize], w
     // Evaluations at each property or item that a keyword names; the key `None` stands for all others.
     let mut below = vec![BTreeMap::<Option<AppliesTo<'_>>, EvaluationCounts>::new(); subschemas.len()];
     let mut entries = 0;
+
     for &index in leaves_first {
         let subschema = &subschemas[index];
         let sum = |predicate: fn(AppliesTo<'_>) -> bool| {
@@ -163,6 +164,7 @@ fn max_child_evaluations(subschemas: &[Subschema<'_>], leaves_first: &[usize], w
         let other = properties
             .saturating_add(sum(|applies| applies == AppliesTo::AdditionalProperties))
             .max(items);
+
         let mut own = BTreeMap::from([(None, other)]);
         for edge in &subschema.edges {
             if matches!(edge.applies, AppliesTo::Property(_) | AppliesTo::Item(_)) {
@@ -171,12 +173,14 @@ fn max_child_evaluations(subschemas: &[Subschema<'_>], leaves_first: &[usize], w
                 own.insert(Some(edge.applies), worst[edge.target].saturating_add(every));
             }
         }
+
         let applied = subschema.in_place_targets().flat_map(|target| below[target].keys());
         let parts: BTreeSet<_> = applied.chain(own.keys()).copied().collect();
         entries += parts.len() - 1;
         if entries > MAX_TRACKED_CHILDREN {
             return None;
         }
+
         let evaluations = |part| {
             let applied = |target: usize| *below[target].get(&part).unwrap_or(&below[target][&None]);
             (
@@ -186,6 +190,7 @@ fn max_child_evaluations(subschemas: &[Subschema<'_>], leaves_first: &[usize], w
         };
         below[index] = parts.into_iter().map(evaluations).collect();
     }
+
     let max_of =
         |parts: &BTreeMap<_, EvaluationCounts>| parts.values().map(|evaluations| evaluations.direct).max().unwrap_or(0);
     Some(below.iter().map(max_of).collect())

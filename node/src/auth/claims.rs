@@ -158,6 +158,7 @@ fn extract_principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Pri
         .as_str()
         .filter(|name| is_valid_name(name));
     let name = name.ok_or_else(|| invalid_claim(claim, expected))?;
+
     match issuer.subjects {
         IssuerSubjects::People | IssuerSubjects::Machines => {
             match claims.get("email_verified") {
@@ -168,12 +169,14 @@ fn extract_principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Pri
                 }
                 Some(_) | None => {}
             }
+
             Ok(Principal {
                 kind: PrincipalKind::User,
                 realm: issuer.realm.clone(),
                 name: name.to_owned(),
             })
         }
+
         IssuerSubjects::ServiceAccounts => {
             let principal = Principal::from_kubernetes_username(name);
             // Formatting the principal and parsing it again validates the service account's name.

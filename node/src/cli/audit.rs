@@ -190,6 +190,7 @@ impl ExportVerifier {
         if bytes.is_empty() {
             return Ok(());
         }
+
         if let Some(earlier) = self.truncated_line {
             let detail = "it is truncated, but more lines follow".to_owned();
             return Err(VerifyError::Malformed { line: earlier, detail });
@@ -198,6 +199,7 @@ impl ExportVerifier {
         if self.end.is_some() {
             return misplaced("it follows the last line of an export");
         }
+
         let parsed = match parse_line(bytes) {
             Ok(parsed) => parsed,
             Err(_) if is_truncated(bytes) => {
@@ -206,6 +208,7 @@ impl ExportVerifier {
             }
             Err(detail) => return Err(VerifyError::Malformed { line, detail }),
         };
+
         let pushed = match parsed {
             AuditLine::Begin(_) if !self.has_begin && self.chain.count() == 0 => {
                 self.has_begin = true;
@@ -220,6 +223,7 @@ impl ExportVerifier {
                 self.chain.push_hidden(&stub)
             }
         };
+
         pushed.map_err(|error| VerifyError::Chain { line, error })?;
         self.compare_with_anchor()
     }

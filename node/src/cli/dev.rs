@@ -142,6 +142,7 @@ async fn start_with_forges(
 ) -> anyhow::Result<Node> {
     let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let cluster_id = load_or_create_cluster_id(dir)?;
+
     let node = Node::start(NodeOptions {
         data_dir: dir.join("node"),
         http_address: loopback(port),
@@ -179,6 +180,7 @@ async fn start_with_forges(
     })
     .await
     .context("the node cannot start")?;
+
     let users = DevUsers::load(dir)?;
     bootstrap(&node, cluster_id, &users).await?;
     node.app()
@@ -220,6 +222,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
         Err(error) => anyhow::bail!("raft cannot be initialised: {error}"),
     }
+
     let node_id = *app.raft.node_id();
     app.raft
         .wait(Some(LEADER_TIMEOUT))
@@ -227,10 +230,12 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
         .await?;
     // After a crash the state lags behind the log, and stale reads would miss the last writes until it catches up.
     app.raft.ensure_linearizable(confman_replication::read::POLICY).await?;
+
     // Skip an initialised cluster, whose cluster version may not allow the `InitialiseCluster` command below.
     if app.reader.state().cluster().is_some() {
         return Ok(());
     }
+
     let command = Command::InitialiseCluster(InitialiseCluster {
         cluster_id,
         kubernetes_namespace: "dev".to_owned(),
@@ -248,6 +253,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
         delegations: Delegations::default(),
         initial_version: Some(SUPPORTED_CLUSTER_VERSION),
     });
+
     let origin = WriteOrigin {
         credential: Credential::Courier,
         trace_id: None,

@@ -82,9 +82,11 @@ pub(super) fn raise_file_limit() {
 fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
     let mut webhooks = args.webhooks.into_options(false);
     webhooks.addresses.own.extend(local_ipv6_networks());
+
     let memory = args.memory_limit.map_or_else(MemoryBudget::detect, MemoryBudget::new);
     tracing::info!(bytes = memory.limit(), "memory budget");
     let max_watches = args.max_watches.unwrap_or(memory.max_watches());
+
     NodeOptions {
         data_dir: args.data_dir,
         http_address: args.http_address,
@@ -101,6 +103,7 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
             address: args.https_address,
             tls_dir,
         }),
+
         login_failures: args.login_failures,
         trusted_proxies: args.trusted_proxies.into(),
         connection_limits: ConnectionLimits {
@@ -111,6 +114,7 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
             total: max_watches,
             per_principal: args.max_watches_per_principal.unwrap_or(max_watches * 3 / 4),
         },
+
         api_keys: ApiKeySource::Folder(args.api_keys_dir),
         service_account_issuer_dir: args.service_account_issuer_dir,
         service_account_key_discovery: args.service_account_key_discovery,
@@ -118,6 +122,7 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
         forge_secrets_dir: args.forge_secrets_dir,
         sealing_keys: args.sealing_keys,
         bootstrap_token_file: args.bootstrap_token_file,
+
         cluster_id: args.cluster_id,
         snapshot_log_bytes: args.snapshot_log_bytes,
         keep_log_entries: args.keep_log_entries,
@@ -128,9 +133,11 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
         disk_reserve_bytes: args.disk_reserve_bytes,
         compare_interval: Duration::from_secs(args.compare_interval_seconds.max(1)),
         rollback_window: Duration::from_secs(args.rollback_window_seconds),
+
         backup_destination: args.backup.backup_url,
         backup_interval: Duration::from_secs(args.backup.backup_interval_seconds),
         backup_keep: args.backup.backup_keep,
+
         memory,
         store: memory.store_options(),
         webhooks,

@@ -285,27 +285,32 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::DeleteConfig => config::delete::delete(app, ctx, body).boxed(),
         RouteId::DescribeConfig => config::meta::patch(app, ctx, body).boxed(),
         RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, ctx).boxed(),
+
         RouteId::Spring | RouteId::SpringLabelled | RouteId::SpringFile => spring::read(app, ctx).boxed(),
         RouteId::ConsulRoot | RouteId::ConsulKv => consul::read(app, ctx).boxed(),
         RouteId::ConsulLeader | RouteId::ConsulPeers | RouteId::ConsulServices | RouteId::ConsulAgent => {
             async move { consul::read_status(app, ctx) }.boxed()
         }
         RouteId::AzureList | RouteId::AzureKey => azure::read(app, ctx).boxed(),
+
         RouteId::ReadersRoot | RouteId::Readers => readers::list(app, ctx).boxed(),
         RouteId::RolloutRoot | RouteId::Rollout => rollouts::read(app, ctx).boxed(),
         RouteId::DecideRolloutRoot | RouteId::DecideRollout => rollouts::decide(app, ctx, body).boxed(),
         RouteId::RolloutState => rollouts::read_for_operator(app, ctx).boxed(),
         RouteId::ObserveRollout => rollouts::observe(app, ctx, body).boxed(),
+
         RouteId::PublishDeploy => deploys::publish(app, ctx, body).boxed(),
         RouteId::ReadDeploy => deploys::read(app, ctx).boxed(),
         RouteId::WithdrawDeploy => deploys::withdraw(app, ctx, body).boxed(),
         RouteId::AdmitDeploy => deploys::admit(app, ctx, body).boxed(),
         RouteId::AdmitSecrets => deploys::find_secrets(app, ctx, body).boxed(),
         RouteId::MoveRollout => internal::move_rollout(app, ctx, body).boxed(),
+
         RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).boxed(),
         RouteId::ReportFailedDeploys => now::report_deploys(app, ctx, body).boxed(),
         RouteId::Now => now::read(app, ctx).boxed(),
         RouteId::SearchRoot | RouteId::Search => search::list(app, ctx).boxed(),
+
         RouteId::ActivateStandby => publish_requests::decide::activate(app, ctx, body).boxed(),
         RouteId::DismissApproval => publish_requests::decide::dismiss(app, ctx, body).boxed(),
         RouteId::AddComment => comments::add(app, ctx, body).boxed(),
@@ -314,6 +319,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::Merge => merge::merge(app, ctx, body).boxed(),
         RouteId::PromotionSource => promotion::source::read(app, ctx, body).boxed(),
         RouteId::PromotionPlan => promotion::plan::read(app, ctx, body).boxed(),
+
         RouteId::History => history::read(app, ctx).boxed(),
         RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, ctx).boxed(),
         RouteId::WriteDraft => drafts::write(app, ctx, body).boxed(),
@@ -324,6 +330,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::Parse => parse::parse(app, ctx, body).boxed(),
         RouteId::RollBack => rollback::roll_back(app, ctx, body).boxed(),
         RouteId::AdminRollBack => rollback::roll_back_from_body(app, ctx, body).boxed(),
+
         RouteId::ListNamespaces => namespaces::list(app, ctx).boxed(),
         RouteId::ListSchemas => schemas::list(app, ctx).boxed(),
         RouteId::CreateNamespace => namespaces::create(app, ctx, body).boxed(),
@@ -333,12 +340,14 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::DeleteSchema => schemas::delete(app, ctx, body).boxed(),
         RouteId::ReadSchema => schemas::read(app, ctx).boxed(),
         RouteId::WriteSchema => schemas::write(app, ctx, body).boxed(),
+
         RouteId::ReadPublishRequest => publish_requests::read(app, ctx).boxed(),
         RouteId::AuditRoot | RouteId::Audit | RouteId::AdminAuditRoot | RouteId::AdminAudit => {
             audit::read(app, ctx).boxed()
         }
         RouteId::WatchRoot | RouteId::Watch => watch::open(app, ctx).boxed(),
         RouteId::VerifyAudit => audit::verify::verify(app, ctx).boxed(),
+
         RouteId::IssueKey => keys::issue(app, ctx, body).boxed(),
         RouteId::ListKeys => keys::list(app, ctx).boxed(),
         RouteId::RevokeKey => keys::revoke(app, ctx, body).boxed(),
@@ -347,21 +356,25 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::WriteIdentity => identity::write(app, ctx, body).boxed(),
         RouteId::ReadStampKeys => stamp_keys::read(app, ctx).boxed(),
         RouteId::AddStampKey => stamp_keys::add(app, ctx, body).boxed(),
+
         RouteId::SearchErasable => erasures::search(app, ctx, body).boxed(),
         RouteId::Erase => erasures::erase(app, ctx, body).boxed(),
         RouteId::EncryptionKeys => encryption_keys::list(app, ctx).boxed(),
         RouteId::ResetTime => reset_time::reset(app, ctx, body).boxed(),
         RouteId::Reencrypt => encryption_keys::reencrypt(app, ctx, body).boxed(),
+
         RouteId::ChangeMembership => admin::change_membership(app, ctx, body).boxed(),
         RouteId::TransferLeader => admin::transfer_leader(app, ctx, body).boxed(),
         RouteId::TakeSnapshot => admin::take_snapshot(app, ctx, body).boxed(),
         RouteId::TakeBackup => backups::take(app, ctx, body).boxed(),
         RouteId::ListBackups => backups::list(app, ctx).boxed(),
+
         RouteId::Whoami => async move { whoami::read(app, ctx) }.boxed(),
         RouteId::OpenApi => async move { Ok(health::serve_openapi()) }.boxed(),
         RouteId::Health => async move { health::liveness_probe() }.boxed(),
         RouteId::Ready => health::readiness_probe(app, ctx).boxed(),
         RouteId::Metrics => async move { health::serve_metrics(app) }.boxed(),
+
         RouteId::InternalStatus => internal::read_status(app).boxed(),
         RouteId::Initialise => internal::initialise(app, ctx, body).boxed(),
         RouteId::ChangeMembers => internal::change_membership(app, ctx, body).boxed(),
@@ -373,6 +386,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::StampKeys => internal::list_stamp_keys(app).boxed(),
         RouteId::GovernCluster => internal::govern_cluster(app, ctx, body).boxed(),
         RouteId::ClusterStanding => internal::read_cluster_status(app).boxed(),
+
         RouteId::DeclareNamespace => internal::declare_namespace(app, ctx, body).boxed(),
         RouteId::Namespaces => internal::list_namespaces(app, ctx).boxed(),
         RouteId::NamespaceStanding => projection::namespace_status(app, ctx).boxed(),
@@ -383,6 +397,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::Publications => publications::list(app, ctx).boxed(),
         RouteId::Follow => watch::open_for_operator(app, ctx).boxed(),
         RouteId::ReleaseNamespace => internal::release_namespace(app, ctx, body).boxed(),
+
         RouteId::SubmitRequest => internal::submit(app, ctx, body).boxed(),
         RouteId::PublishRequests => internal::list_publish_requests(app, ctx).boxed(),
         RouteId::PublishRequest => internal::read_publish_request(app, ctx).boxed(),

@@ -221,6 +221,7 @@ impl Transport {
             .map_err(|error| ClientError::Unreachable(format!("{}: {error}", request.path)))?;
         let mut outer_url = url.clone();
         outer_url.set_path(&format!("{}{}", base_path(endpoint), url.path()));
+
         let mut builder = self.http.request(request.method.clone(), outer_url);
         if let Some(session) = &request.session {
             let token = session.sign_token(request.signed_head(&url), request.body.as_deref().unwrap_or_default());
@@ -231,6 +232,7 @@ impl Transport {
             TimeoutMode::LongPoll(wait) => builder = builder.timeout(self.timeout + wait),
             TimeoutMode::Stream => {}
         }
+
         for (name, value) in &request.headers {
             if matches!(*name, "authorization" | "x-api-key") && value.contains(char::is_control) {
                 let detail = "the API key or token has a line break or a control character in it; copy it again";
@@ -246,6 +248,7 @@ impl Transport {
                 .header(reqwest::header::CONTENT_TYPE, request.media_type)
                 .body(body.clone());
         }
+
         let result = match request.timeout_mode {
             TimeoutMode::Standard | TimeoutMode::LongPoll(_) => builder.send().await,
             TimeoutMode::Stream => match tokio::time::timeout(self.timeout, builder.send()).await {
@@ -253,6 +256,7 @@ impl Transport {
                 Err(_) => return Err(lost_response_error(request.kind, "no answer in time".to_owned())),
             },
         };
+
         match result {
             // The API never answers with a page, but a sign-in form or another site does.
             Ok(response) if response.status().is_success() && is_page(&response) => {

@@ -34,6 +34,7 @@ pub(super) fn response_headers(route: &Route) -> impl Iterator<Item = (&'static 
         || is_one_of(&[Id::ReadSchema, Id::WriteSchema]);
     let has_location = is_one_of(&[Id::OpenPublishRequest, Id::CreateNamespace, Id::IssueKey]);
     let is_staged = is_one_of(&[Id::ListRoot, Id::ReadConfig, Id::EffectiveRoot, Id::Effective]);
+
     let headers = [
         (
             is_staged,
@@ -87,6 +88,7 @@ pub(super) fn response_headers(route: &Route) -> impl Iterator<Item = (&'static 
         ),
         (has_location, "Location", "path of the created resource"),
     ];
+
     headers
         .into_iter()
         .filter_map(|(applies, name, description)| applies.then_some((name, description)))

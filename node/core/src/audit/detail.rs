@@ -298,6 +298,7 @@ fn remark(event: &AuditEvent, comment: &str) -> Option<AuditDetail> {
             after_own_words(comment),
         ));
     }
+
     if !is_system(&event.actor.principal) {
         return dismissal(comment);
     }
@@ -310,6 +311,7 @@ fn remark(event: &AuditEvent, comment: &str) -> Option<AuditDetail> {
     if event.actor.principal == Principal::operator() {
         return rollout_outcome(comment);
     }
+
     if comment.starts_with(ENDED_EARLY) {
         return Some(AuditDetail::with_text(
             AuditKind::RequestUndone,
@@ -325,6 +327,7 @@ fn remark(event: &AuditEvent, comment: &str) -> Option<AuditDetail> {
     if comment.starts_with(ERASURE_FINISHED) {
         return Some(end_of_sweep(AuditKind::ErasureFinished, comment));
     }
+
     match REMARKS.into_iter().find(|(start, _)| comment.starts_with(*start)) {
         Some((_, kind)) => Some(AuditDetail::with_note(kind, after_own_words(comment))),
         None => rollout_outcome(comment),

@@ -43,6 +43,7 @@ impl BlockingChild {
         let Some((child, ancestors)) = lineage.split_first() else {
             return Ok(Self::hidden(parent));
         };
+
         let last_request = match &child.governance_request {
             Some(id) => view.request(id)?,
             None => None,
@@ -50,6 +51,7 @@ impl BlockingChild {
         let requested = last_request.as_ref().and_then(PublishRequest::settings_change);
         // An object claims its path only once all of its spec is approved.
         let object = child.claim.as_ref().or_else(|| requested?.claim.as_ref());
+
         let is_visible = match audience {
             Audience::Caller(may_read) => may_read(&child.path),
             Audience::KubernetesNamespace => {
@@ -61,6 +63,7 @@ impl BlockingChild {
         if !is_visible {
             return Ok(Self::hidden(parent));
         }
+
         let place = object.map_or_else(|| child.path.to_string(), |claim| format!("ConfigNamespace {claim}"));
         let requested_workflow = requested.and_then(|change| change.applied_to(&child.settings).governance.workflow);
         let asks_to_be_unprotected = requested_workflow.is_some_and(|it| it.protect_inherited == Some(false));
@@ -73,6 +76,7 @@ impl BlockingChild {
             }
             Some(_) | None => format!("set workflow.protectInherited: false in {place}"),
         };
+
         let name = child.path.to_string();
         Ok(Self { name, way_out })
     }
@@ -105,6 +109,7 @@ pub fn blocked_deploys<V: StateView>(
     if scopes.0.is_empty() {
         return Ok(Vec::new());
     }
+
     let config_maps = scopes.0.into_keys().collect::<Vec<_>>().join(", ");
     let mut warnings = Vec::<Warning>::new();
     for child in inheriting_descendants(view, path)? {
@@ -115,6 +120,7 @@ pub fn blocked_deploys<V: StateView>(
         if !is_protected(&lineage, &cluster) {
             continue;
         }
+
         let has_own_rule = approver_rules(&lineage).any(|(owner, _)| owner.is_below(path));
         let (code, when) = if has_own_rule || effective_workflow(iter_lineage(&lineage)).require_approval {
             (Warning::DEPLOYS_BLOCKED, "")
@@ -123,6 +129,7 @@ pub fn blocked_deploys<V: StateView>(
         } else {
             continue;
         };
+
         let BlockingChild { name, way_out } = BlockingChild::describe(view, path, &lineage, audience)?;
         let message = format!(
             "{when}a deploy of ConfigMap {config_maps} to {path} is denied if it changes a key that {name} inherits \

@@ -120,15 +120,18 @@ impl Effect {
         if namespaces.is_empty() {
             return Ok(());
         }
+
         let keys: Vec<&ConfigKey> = self.own.base_keys.iter().map(KeyEffect::key).collect();
         let mut positions = BTreeMap::<&str, usize>::new();
         for namespace in &namespaces {
+            // The parent is the nearest ancestor among the descendants so far, or else the edited namespace.
             let position = namespace
                 .path
                 .self_and_ancestor_strs()
                 .skip(1)
                 .find_map(|above| positions.get(above));
             let parent = position.and_then(|it| self.descendants.get(*it)).unwrap_or(&self.own);
+
             let mut overrides = Arc::clone(&parent.overrides);
             let mut unshielded = parent.unshielded.clone();
             if let Some(shields) = &mut shields {
@@ -137,6 +140,7 @@ impl Effect {
                     self.override_impact.overridden.insert(namespace.path.clone());
                 }
             }
+
             for (index, own) in load_stored_values(view, &namespace.path, &keys)? {
                 if becomes_final.contains(&index) {
                     self.override_impact.overridden.insert(namespace.path.clone());
@@ -151,6 +155,7 @@ impl Effect {
                         continue;
                     }
                     unshielded.retain(|(key, _)| *key != above.key);
+
                     let key = KeyEffect {
                         differs_beneath: above.differs_beneath && above.is_final(),
                         key: above.key.clone(),
@@ -160,6 +165,7 @@ impl Effect {
                     Arc::make_mut(&mut overrides).insert(index, key);
                 }
             }
+
             let own_schema = Some(namespace).filter(|it| it.settings.governance.schema.is_some());
             let child = ViewEffect {
                 schema_owners: own_schema.into_iter().chain(&parent.schema_owners).cloned().collect(),
@@ -200,6 +206,7 @@ fn compute_own_effect<V: StateView>(
         }),
         Edit::Values(_) | Edit::Final(..) | Edit::Create => Arc::clone(namespace),
     };
+
     let inherits_before = namespace.settings.governance.inherit && !matches!(edit, Edit::Create);
     let inherits_after = edited.settings.governance.inherit;
     let providers =
@@ -207,6 +214,8 @@ fn compute_own_effect<V: StateView>(
     let providers: Vec<&ConfigNamespace> = providers.collect();
     let edits = key_edits(view, &providers, edit)?;
     let keys: Vec<&ConfigKey> = edits.keys().collect();
+
+    // Resolve what the namespace inherits for each key, starting with the farthest ancestor.
     let mut above = BTreeMap::<usize, EffectiveValue>::new();
     for provider in providers.iter().rev() {
         for (index, own) in load_stored_values(view, &provider.path, &keys)? {
@@ -214,6 +223,7 @@ fn compute_own_effect<V: StateView>(
             above.extend(resolved.map(|resolved| (index, resolved)));
         }
     }
+
     let mut own: BTreeMap<usize, EffectiveValue> =
         load_stored_values(view, &namespace.path, &keys)?.into_iter().collect();
     let (mut shared, mut inherited) = (Vec::new(), BTreeMap::new());
@@ -221,6 +231,7 @@ fn compute_own_effect<V: StateView>(
     for (index, (key, key_edit)) in edits.into_iter().enumerate() {
         let (above, before) = (above.remove(&index), own.remove(&index));
         let change = key_edit.apply(view, &namespace.path, &key, before.as_ref())?;
+
         if change.becomes_final {
             becomes_final.insert(index);
         }
@@ -230,6 +241,7 @@ fn compute_own_effect<V: StateView>(
         if let Some(above) = above.as_ref().filter(|_| before.is_some() != change.after.is_some()) {
             inherited.insert(key.clone(), Origin::clone(&above.origin));
         }
+
         shared.push(KeyEffect {
             key,
             before: resolve_override(above.clone().filter(|_| inherits_before), before),
@@ -237,6 +249,7 @@ fn compute_own_effect<V: StateView>(
             differs_beneath: false,
         });
     }
+
     let after = std::iter::once(&edited).chain(ancestors);
     let owners: Vec<_> = schema_lineage(after.clone().map(Arc::as_ref))
         .map(|it| &it.path)
@@ -293,6 +306,7 @@ impl KeyEdit {
             Some(before) => Ok(before.is_final),
             None => is_final(view, namespace, key),
         };
+
         let (after, becomes_final, affects_final) = match self {
             Self::Put(digest) => {
                 let origin = Arc::new(Origin {
@@ -307,14 +321,17 @@ impl KeyEdit {
                     is_final,
                 )
             }
+
             Self::SetFinal(is_final) => {
                 let is_flipped = is_final != was_final()?;
                 let after = before.cloned().map(|before| EffectiveValue { is_final, ..before });
                 (after, is_final && is_flipped, is_flipped && before.is_some())
             }
+
             Self::Delete => (None, false, false),
             Self::Keep => (before.cloned(), false, false),
         };
+
         Ok(KeyEditResult {
             after,
             becomes_final,

@@ -46,11 +46,13 @@ impl Effect {
     pub fn fingerprint<V: StateView>(&self, view: &V, read: &ReadSet) -> Result<Digest, V::Error> {
         let mut input = FingerprintInput::default();
         self.own.keys().for_each(|key| input.push_key(key));
+
         let mut read_whole = BTreeSet::new();
         for view_effect in self.views() {
             if !read.all_descendants && self.merged_keys.is_empty() && view_effect.schema_owners().next().is_none() {
                 continue;
             }
+
             input.push_field(b'v', view_effect.path().as_str(), view_effect.layer_count as u64);
             let mut is_cross_key = false;
             for owner in view_effect.schema_owners() {
@@ -58,15 +60,18 @@ impl Effect {
                 is_cross_key |= read.cross_key_schemas.contains(&owner.path);
             }
             view_effect.overrides.values().for_each(|key| input.push_key(key));
+
             if is_cross_key && view_effect.keys().any(KeyEffect::changes_origin) {
                 read_whole.extend(view_effect.layers().map(|layer| &layer.path));
             } else if read.all_descendants {
                 read_whole.insert(view_effect.path());
             }
         }
+
         for path in read_whole {
             input.push_field(b'c', path.as_str(), view.content_revision(path)?);
         }
+
         if read.approver_rules {
             for pattern in self.rule_patterns() {
                 input.push_field(b'p', pattern, 0);
@@ -75,12 +80,14 @@ impl Effect {
                 input.push_field(b'r', &origin.namespace.join(key), origin.version);
             }
         }
+
         for path in &read.rollouts {
             let rollout = view.namespace(path)?.and_then(|owner| owner.rollout.clone());
             let newest = rollout.as_ref().and_then(|rollout| rollout.changes.last());
             input.push_field(b'q', path.as_str(), newest.map_or(0, |change| change.index));
             input.push_field(b'm', path.as_str(), rollout.map_or(0, |rollout| rollout.revision));
         }
+
         Ok(Digest::of(&input.0))
     }
 }

@@ -56,6 +56,7 @@ impl fmt::Display for NonPersonReason {
             ),
             Self::MachineIssuer => write!(formatter, "its issuer only authenticates machines"),
             Self::Excluded(pattern) => write!(formatter, "it matches {} in identity.humans.exclude", json!(pattern)),
+
             Self::UntrustedRole(role) => write!(
                 formatter,
                 "whoever assumes an AWS role can choose the session name. If the role's trust policy enforces the user's name, \
@@ -66,6 +67,7 @@ impl fmt::Display for NonPersonReason {
                 formatter,
                 "a tool generated its AWS session name; remove --role-arn from the kubeconfig, or set role_session_name in the AWS profile"
             ),
+
             Self::NotIncluded(subject) => write!(
                 formatter,
                 "identity.humans.include does not match it. If it is a person, {ADD_TO_IDENTITY_HINT} humans: {{include: [{}]}}",
@@ -147,6 +149,7 @@ impl Identity {
         if self.is_owner(login) {
             return Ok(());
         }
+
         let person = self.person_of(login);
         if let Some(session) = self.assumed_role(login) {
             if !self.trusts_role(&session) {
@@ -156,15 +159,18 @@ impl Identity {
                 return Err(NonPersonReason::GeneratedSession);
             }
         }
+
         self.check_name_can_be_person(&person)?;
         if self.preset.is_some() && *person != *login {
             self.check_name_can_be_person(login)?;
         }
+
         let subject = person.to_string();
         let matches = |pattern: &&String| glob_matches(pattern, &subject);
         if let Some(pattern) = self.humans.exclude.iter().find(matches) {
             return Err(NonPersonReason::Excluded(pattern.clone()));
         }
+
         if self.people_groups(groups).next().is_some() {
             return Ok(());
         }
@@ -172,12 +178,14 @@ impl Identity {
         if included.is_empty() {
             return Err(NonPersonReason::NotIncluded(person.into_owned()));
         }
+
         // Accept the name unless it is ambiguous and no explicit rule covers it. An alias or a trusted AWS role counts
         // as an explicit rule.
         if *person != *login || !self.is_ambiguous(login) || included.iter().any(|pattern| is_explicit_pattern(pattern))
         {
             return Ok(());
         }
+
         if self.preset == Some(Preset::Eks) && login.realm == KUBERNETES_REALM && !login.name.starts_with("arn:") {
             return Err(NonPersonReason::CustomName(person.into_owned()));
         }

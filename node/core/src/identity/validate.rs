@@ -32,6 +32,7 @@ fn can_own_cluster(user: &Principal) -> bool {
 pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError> {
     let limit = "a user who can log in, not a group, ServiceAccount or API key";
     require(identity.owner.as_ref().is_none_or(can_own_cluster), "owner", limit)?;
+
     let limit = format!("at most {} issuers", Identity::MAX_ISSUERS);
     require(identity.issuers.len() <= Identity::MAX_ISSUERS, "issuers", limit)?;
     let (mut realms, mut urls) = (BTreeSet::new(), BTreeSet::new());
@@ -46,6 +47,7 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
         )?;
         require(urls.insert(issuer.url.as_str()), format!("{path}.url"), must_be_unique)?;
     }
+
     let limit = format!("at most {} forges", Identity::MAX_FORGES);
     require(identity.forges.len() <= Identity::MAX_FORGES, "forges", limit)?;
     for (index, forge) in identity.forges.iter().enumerate() {
@@ -55,6 +57,7 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
         let limit = "different from every other forge's name and every issuer's realm";
         require(realms.insert(forge.name.as_str()), format!("{path}.name"), limit)?;
     }
+
     let mut targets = identity.aliases.values();
     let has_forge_target = targets.any(|person| identity.forges.iter().any(|forge| forge.name == person.realm));
     require(
@@ -62,7 +65,9 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
         "aliases",
         "from a forge's account to a person, not the reverse",
     )?;
+
     validate_pem("clientCaPem", identity.client_ca_pem.as_deref())?;
+
     let is_user = |pattern: &str| pattern.starts_with("user:");
     let is_subject = |pattern: &str| is_user(pattern) || pattern.starts_with("group:");
     let humans = &identity.humans;
@@ -73,10 +78,12 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
         is_subject,
     )?;
     validate_patterns("humans.exclude", &humans.exclude, "user: and a name with *", is_user)?;
+
     let role = "a role ARN with *, without the role's path, such as arn:aws:iam::111122223333:role/Developer";
     validate_patterns("awsRoles", &identity.aws_roles, role, |pattern| {
         glob_matches("arn:aws*:iam::*:role/*", pattern) && pattern.matches('/').count() == 1
     })?;
+
     validate_aliases(identity)
 }
 
@@ -92,6 +99,7 @@ fn validate_forge(path: &str, forge: &Forge) -> Result<(), IdentityError> {
     validate_url(&field("url"), &forge.url)?;
     require(!forge.url.ends_with('/'), field("url"), "without a trailing slash")?;
     validate_pem(&field("caPem"), forge.ca_pem.as_deref())?;
+
     let is_account = |name: &String| {
         (1..=64).contains(&name.len()) && name.bytes().all(|it| it.is_ascii_graphic() && !b"/:".contains(&it))
     };
@@ -101,6 +109,7 @@ fn validate_forge(path: &str, forge: &Forge) -> Result<(), IdentityError> {
         field("bots"),
         limit,
     )?;
+
     let is_name = |name: &str| {
         (1..=100).contains(&name.len())
             && !name.starts_with('.')
@@ -119,6 +128,7 @@ fn validate_forge(path: &str, forge: &Forge) -> Result<(), IdentityError> {
         Identity::MAX_PATTERNS
     );
     require(is_valid, field("teams"), limit)?;
+
     let members = || forge.groups.values().flatten();
     let is_valid = forge.groups.len() <= Identity::MAX_PATTERNS
         && members().count() <= Identity::MAX_ALIASES

@@ -85,6 +85,7 @@ impl SettingsField {
             auto_undo,
             omitted,
         } = workflow.unwrap_or(Workflow::INHERITED);
+
         let to = &mut target.governance;
         let before = to.workflow.unwrap_or(Workflow::INHERITED);
         let mut workflow = before;
@@ -96,6 +97,7 @@ impl SettingsField {
             Self::Owner => to.owner.clone_from(owner),
             Self::Inherit => to.inherit = *inherit,
             Self::Roles(subject) => copy_roles(subject, roles, &mut to.roles),
+
             Self::Approvals => {
                 workflow.require_approval = require_approval;
                 workflow.min_approvers = min_approvers;
@@ -110,17 +112,20 @@ impl SettingsField {
             Self::MaxUndoWindow => workflow.max_undo_window = max_undo_window,
             Self::ProtectInherited => workflow.protect_inherited = protect_inherited,
             Self::AutoUndo => workflow.auto_undo = auto_undo,
+
             Self::ApproverRule(rule) => {
                 let rules = &mut to.review_rules.approvers;
                 rules.retain(|other| other != rule);
                 rules.extend(approvers.contains(rule).then(|| rule.clone()));
             }
             Self::PullRequests => to.review_rules.pull_requests.clone_from(pull_requests),
+
             Self::HistoryRetention => to.history_retention = *history_retention,
             Self::GoesWithObject => to.goes_with_object = *goes_with_object,
             Self::Freeze => to.freeze.clone_from(freeze),
             Self::Schema => to.schema.clone_from(schema),
         }
+
         to.workflow = (workflow != Workflow::INHERITED || !to.review_rules.is_empty()).then_some(workflow);
     }
 }

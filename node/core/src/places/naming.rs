@@ -64,6 +64,7 @@ pub(super) fn locate(
             Label::Directive(name) => parent.child(" > ", name),
             Label::Item | Label::Document => parent.clone(),
         };
+
         let is_item = matches!(node.label, Label::Item);
         let is_unnamed_item = is_item && node.has_children && !names.contains_key(&index);
         if node.has_children && !matches!(node.label, Label::Member(_)) {
@@ -74,6 +75,7 @@ pub(super) fn locate(
                 path: place.id(),
                 is_of_items: is_item,
             };
+
             let earlier = groups.entry(group).or_default();
             let identity = recognise(index, group).unwrap_or(earlier.len());
             let number = (identity > 0 || is_unnamed_item).then_some(identity);
@@ -86,16 +88,21 @@ pub(super) fn locate(
                 is_unnamed_item,
             });
         }
+
         locations.push(Location {
             place,
             is_numbered: is_unnamed_item,
             ..Location::default()
         });
     }
+
+    // Only their positions tell apart the siblings that share a path.
     for sibling in groups.values().filter(|siblings| siblings.len() > 1).flatten() {
         locations[sibling.node].is_positional = true;
         locations[sibling.node].is_numbered = true;
     }
+
+    // What no name identifies affects everything inside it, so each node takes that over from its parent.
     for (index, node) in nodes.iter().enumerate() {
         locations[index].is_positional |= locations[node.parent].is_positional;
         let is_unnamed = locations[index].is_positional || (needs_name(node) && !names.contains_key(&index));
@@ -103,6 +110,7 @@ pub(super) fn locate(
         let outermost = locations[node.parent].unnamed_block.as_ref().or(own).cloned();
         locations[index].unnamed_block = outermost;
     }
+
     (locations, groups)
 }
 

@@ -180,6 +180,7 @@ impl Baseline {
             || "its pull request".to_owned(),
             |(number, _, _)| format!("pull request {number}"),
         );
+
         let is_undone = why
             .key()
             .and_then(|key| self.changes.get(key))
@@ -191,6 +192,7 @@ impl Baseline {
             own.is_some_and(|(own, requested)| own.after.as_ref() == requested)
         };
         let age = |at: Timestamp| self.submitted_at.as_millis().saturating_sub(at.as_millis());
+
         let cause = match (why, last.filter(sets_value).map(|(_, merged_at, _)| merged_at)) {
             (Uncovered::Manifest(_), _) => {
                 "the request is from another commit or an edit, or a file that changes it is not in \
@@ -203,6 +205,7 @@ impl Baseline {
             (Uncovered::NoPullRequest(_), None) => {
                 "it was pushed directly; revert the push and open a pull request".to_owned()
             }
+
             (Uncovered::OtherBase(_), _) if is_undone => format!(
                 "Git still had a value that was undone when {pull} changed it; \
                 revert to the live value in Git and open a new pull request"
@@ -215,6 +218,7 @@ impl Baseline {
                 "a direct push or a change outside Git came before {pull}; put the live \
                 value into Git and open a new pull request"
             ),
+
             (Uncovered::NoPullRequest(_), Some(at)) if age(at) >= MAX_AGE_MS => {
                 format!("{pull} was merged over 30 days ago; revert it and open a new one")
             }
@@ -227,6 +231,7 @@ impl Baseline {
                 revert it and open a new one"
             ),
         };
+
         let (files, branch) = (truncate(&source.files.join(", "), 256), &source.branch);
         format!("{why} ({files} on {branch}): {cause}, or review the request in Confman")
     }

@@ -49,6 +49,7 @@ impl ReviewContext<'_> {
                  not a fork, with its whole activity visible"
             )
         })?;
+
         let is_commit = |id: &String| matches!(id.len(), 40 | 64) && id.bytes().all(|byte| byte.is_ascii_hexdigit());
         if !is_commit(&pull.commit) || !is_commit(&pull.merge_commit) {
             return Err(format!("pull request {number} has an invalid commit ID"));
@@ -59,6 +60,7 @@ impl ReviewContext<'_> {
                 "more than {MAX_ACCOUNTS} accounts took part in pull request {number}"
             ));
         }
+
         let opener = Some(&pull.author).filter(|_| !pull.is_by_content);
         let authors = || opener.into_iter().chain(pushers);
         let contributors = self.names_of(authors().chain(&pull.committers));
@@ -67,6 +69,7 @@ impl ReviewContext<'_> {
             Some(stored_text::author_unknown(&display_name(user), &reason))
         });
         let has_human_author = unknown_author.is_none();
+
         let (mut approvals, mut notes) = (Vec::<ForgeApproval>::new(), Vec::from_iter(unknown_author));
         for review in latest.into_values() {
             match self.to_approval(pull, review, &contributors) {
@@ -75,6 +78,8 @@ impl ReviewContext<'_> {
                 Err(reason) => notes.push(stored_text::review_not_counted(&display_name(&review.user), &reason)),
             }
         }
+
+        // If the approvals do not suffice, the notes say what could help.
         let is_short = approvals.len() + usize::from(has_human_author) < usize::from(self.request.required_approvals);
         let unaliased = approvals.iter().filter(|it| is_short && it.principal == it.login);
         notes.extend(unaliased.map(|it| stored_text::approver_lacks_alias(&it.login)));
@@ -82,11 +87,13 @@ impl ReviewContext<'_> {
         if pull.is_by_content && approvals.is_empty() && (!has_human_author || pushers.len() > 1) {
             notes.extend(describe_way_out(self.identity, &self.forge.name, &contributors));
         }
+
         let writers = pushers.iter().filter(|_| pull.is_by_content);
         let writers: BTreeSet<_> = writers.map(|user| self.forge.login(user.id)).collect();
         let logins = writers.iter().chain(approvals.iter().map(|it| &it.login));
         let mut members: BTreeMap<_, _> = logins.map(|it| (it.clone(), self.team_groups(it))).collect();
         members.retain(|_, groups| !groups.is_empty());
+
         let record = PullRequestRecord {
             forge: self.forge.name.clone(),
             repository: self.source.repository.clone(),
@@ -171,6 +178,8 @@ impl ReviewContext<'_> {
         if review.change.ok_or_else(stored_text::approved_unknown_content)? != pull.change.digest() {
             Err(stored_text::approved_other_content())?;
         }
+
+        // Nobody may approve a change that they contributed to, on the forge or in Confman.
         let login = self.forge.login(review.user.id);
         if contributors.contains(&self.identity.resolve_person(&login)) {
             Err(stored_text::wrote_pull_request())?;
@@ -181,6 +190,7 @@ impl ReviewContext<'_> {
         if others.any(|other| self.identity.resolve_person(other) == *person) {
             Err(stored_text::is_contributor(person))?;
         }
+
         if self.refuses_namesakes && self.has_namesake(pull, &login, contributors) {
             Err(stored_text::has_namesake(person))?;
         }
@@ -189,6 +199,7 @@ impl ReviewContext<'_> {
         {
             Err(stored_text::may_be_contributor(other))?;
         }
+
         // One person may have several accounts, and their objection from any of them stands.
         let is_later_objection = |other: &ForgeReview| {
             other.decision == ReviewDecision::ChangesRequested
@@ -198,9 +209,11 @@ impl ReviewContext<'_> {
         if pull.reviews.iter().any(is_later_objection) {
             Err(stored_text::requested_changes_later())?;
         }
+
         if !can_review(self.request, self.lineage, &actor) {
             Err(stored_text::is_no_publisher(person, &self.request.namespace))?;
         }
+
         Ok(ForgeApproval {
             principal: actor.principal,
             login,

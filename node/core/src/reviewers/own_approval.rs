@@ -39,6 +39,7 @@ pub fn assess_approval(
             .flat_map(|frozen| admins_missing_to_lift_freeze(request, frozen, identity))
             .collect()
     };
+
     let admins_before = missing_admins(request);
     let actor = identity.resolve_actor(login);
     let before = count_approvals(request, lineage, identity);
@@ -51,6 +52,7 @@ pub fn assess_approval(
         would_count: false,
         missing_after: admins_before.iter().copied().fold(before.missing(), usize::max),
     };
+
     let has_role = can_review(request, lineage, &actor);
     let is_eligible = (has_role
         || request
@@ -63,6 +65,7 @@ pub fn assess_approval(
         && find_namesake(request, identity, &login.principal).is_none()
         && check_distinguishable(request, identity, &login.principal).is_ok();
     let is_by_machine = !rules_for_machine(request, lineage, identity, login).is_empty();
+
     let Some(first) = request
         .steps
         .first()
@@ -70,6 +73,8 @@ pub fn assess_approval(
     else {
         return unchanged;
     };
+
+    // Count again on a copy of the request that has the approval.
     let mut approved = request.clone();
     approved.steps.push(Step {
         kind: StepKind::Approved,
@@ -80,6 +85,7 @@ pub fn assess_approval(
         ..first.clone()
     });
     let after = count_approvals(&approved, lineage, identity);
+
     if is_by_machine {
         return OwnApproval {
             would_count: after.unmet_rules != before.unmet_rules,
@@ -87,24 +93,29 @@ pub fn assess_approval(
             ..unchanged
         };
     }
+
     let helps_pass_machine = |unmet: &UnmetRule| {
         admins_missing_to_pass(&approved, lineage, identity, &unmet.required)
             < admins_missing_to_pass(request, lineage, identity, &unmet.required)
     };
     let shortfall = |approvals: &Approvals| approvals.shortfalls().sum::<usize>();
+
     // The request may lack both an admin of the namespace and an admin of its parent. The first of the two to approve
     // helps, although no count changes.
     let is_admin_of = |lineage| is_authorized(iter_lineage(lineage), &actor, Action::Govern);
     let is_new_admin = !before.has_all_sides
         && !before.persons.contains(&actor.principal)
         && (is_admin_of(lineage) || parent_lineage(lineage).is_some_and(is_admin_of));
+
     // A pending request can have enough approvals already, such as after a role was restored or a rule removed. It
     // still advances only when someone approves again.
     let completes = has_role && request.state == RequestState::PendingReview && before.are_enough();
+
     let missing_in_all = |request| missing_in_pull_requests(request, lineage, identity);
     let helps_one = request.evidence().is_some() && missing_in_all(&approved) < missing_in_all(request);
     let admins_after = missing_admins(&approved);
     let helps_pass_freeze = admins_after != admins_before;
+
     OwnApproval {
         would_count: shortfall(&after) < shortfall(&before)
             || helps_one

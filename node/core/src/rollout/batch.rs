@@ -102,10 +102,12 @@ impl Rollout {
             .filter(|change| choice.allows(change))
             .filter(is_released);
         let (queued, failed): (Vec<_>, Vec<_>) = waiting.partition(|change| change.is_queued());
+
         let indexes = |changes: &[&HeldChange], is_wanted: &dyn Fn(&HeldChange) -> bool| -> BTreeSet<u64> {
             changes.iter().filter(|it| is_wanted(it)).map(|it| it.index).collect()
         };
         let (all_queued, all_failed) = (indexes(&queued, &|_| true), indexes(&failed, &|_| true));
+
         let mut batches = Vec::new();
         if !choice.is_retry {
             batches.push(indexes(&queued, &|it| it.is_undo));
@@ -121,10 +123,12 @@ impl Rollout {
         } else if !all_failed.is_empty() {
             batches.extend([all_failed.clone(), &all_failed | &all_queued]);
         }
+
         let mut seen = BTreeSet::from([BTreeSet::new()]);
         batches.dedup();
         let mut needs = Needs::new(self);
         let whole = batches.into_iter().map(|batch| needs.drop_unmet(batch));
+
         let named_fix = queued
             .first()
             .filter(|change| choice.named.is_some() && !choice.is_retry && !change.corrects.is_empty());
@@ -132,6 +136,7 @@ impl Rollout {
             let mut members = self.changes.iter().filter(|change| batch.contains(&change.index));
             members.all(|change| is_released(&change))
         });
+
         whole
             .chain(with_fix)
             .filter(|batch| seen.insert(batch.clone()))

@@ -211,6 +211,7 @@ impl Rollout {
             .filter(is_later)
             .filter(|other| other.shares_key_with(change))
             .collect();
+
         // Two kinds of later change do not count as hiding a value. An urgent change joins others only after their
         // stages have tested them. An accepted direct write is never undone, so it cannot reveal the value.
         let hides = |other: &HeldChange, key| {
@@ -222,6 +223,7 @@ impl Rollout {
                 .versions
                 .keys()
                 .all(|key| later.iter().any(|other| hides(other, key)));
+
         let others: Vec<_> = self.entries().filter(|other| !batch.contains(&other.index)).collect();
         let is_withheld = |index| {
             others
@@ -236,6 +238,7 @@ impl Rollout {
             let mut needs = change.needs.range((key.clone(), 0)..=(key.clone(), u64::MAX));
             is_hidden && !change.is_activation() && (is_corrected || needs.any(|(_, index)| is_withheld(*index)))
         };
+
         let mut remainder = change.clone();
         remainder.bases.retain(|key, _| is_untested || is_suspect(key));
         remainder.versions.clear();

@@ -55,6 +55,7 @@ impl Erasure {
         let Some(namespace) = namespace.transpose()?.flatten() else {
             return Ok(Erased::default());
         };
+
         let mut erased = Erased {
             namespace: Some(namespace.clone()),
             ..Erased::default()
@@ -66,6 +67,7 @@ impl Erasure {
             ));
             return Ok(erased);
         }
+
         for (part, key, value) in row.value_parts() {
             if !is_wanted(&part, &key, value) {
                 continue;
@@ -77,6 +79,8 @@ impl Erasure {
                 erased.is_changed = true;
             }
         }
+
+        // A description that is still in use is kept, like a value that is.
         if texts.keys().any(|(part, _)| part.is_in_settings()) {
             let in_use = row.descriptions_in_use(usage.view)?;
             texts.retain(|(part, text), _| {
@@ -85,6 +89,7 @@ impl Erasure {
                 reason.is_none()
             });
         }
+
         row.edit_texts(usage.view, &mut |part, text| {
             if let Some(start) = texts.get(&(part, text.clone())) {
                 text.replace_range(*start.., marker);

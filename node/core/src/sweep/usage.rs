@@ -39,18 +39,21 @@ impl<'v, V: StateView> Usage<'v, V> {
     ) -> Result<Option<String>, V::Error> {
         let (view, path) = (self.view, namespace.join(key));
         let is_it = |version: Option<Version>| version.is_some_and(|it| it.digest == Some(digest));
+
         let live = view.live_head(namespace, key)?;
         if live.is_some_and(|it| it.digest == Some(digest)) {
             return Ok(Some(format!(
                 "it is the live value of {path}; publish another value or delete the key first"
             )));
         }
+
         let last = view.entry(namespace, key)?.map_or(0, |it| it.last_version);
         if is_it(view.permanent_version(namespace, key, last)?) {
             return Ok(Some(format!(
                 "{path} returns to it when a temporary change ends; publish another value first"
             )));
         }
+
         if let Some(stack) = unsettled_stack(view, &mut self.history, namespace, key)? {
             let mut beneath = stack.changes().zip(stack.layers().skip(1));
             if let Some((above, _)) = beneath.find(|(_, layer)| layer.digest == Some(digest)) {
@@ -59,6 +62,7 @@ impl<'v, V: StateView> Usage<'v, V> {
                 )));
             }
         }
+
         for number in held_versions(view, namespace, key)? {
             if is_it(view.version(namespace, key, number)?) {
                 return Ok(Some(format!(
@@ -66,12 +70,14 @@ impl<'v, V: StateView> Usage<'v, V> {
                 )));
             }
         }
+
         if let Some(owner) = rollout_with_snapshots(view, namespace)? {
             return Ok(Some(format!(
                 "the rollout of {owner} is from before cluster version 5, and could restore {path} from a snapshot ConfigMap; \
                  let it finish, and revert or retry its failed changes first"
             )));
         }
+
         Ok(self.find_request(namespace, key, digest)?.map(|(id, is_standby)| {
             let kind = if *is_standby { "standby change" } else { "open request" };
             format!("the {kind} {id} has it for {path}; withdraw or reject that first")

@@ -40,6 +40,7 @@ impl<V: StateView> History<'_, V> {
         if !self.view.has(Feature::Places)? {
             return self.legacy_shares(namespace, key, stack, value);
         }
+
         let settled = match self.value(namespace, key, stack.settled.number)? {
             Some(own) => Some(own),
             None => self.inherited_value(namespace, key)?,
@@ -47,6 +48,7 @@ impl<V: StateView> History<'_, V> {
         let rules = Rules::of(self.view)?;
         let settled = Arc::new(Outline::under(rules, key, settled.as_ref()));
         let later = Outline::under(rules, key, value);
+
         let (mut beneath, mut before, mut share) = (&stack.settled, Arc::clone(&settled), Carried::Nothing);
         let mut shares = Vec::new();
         for (layer, unsettled) in stack.unsettled.iter().rev() {
@@ -55,6 +57,7 @@ impl<V: StateView> History<'_, V> {
                 key,
                 self.value(namespace, key, layer.number)?.as_ref(),
             ));
+
             // A layer that repeats the one beneath it makes the same change, and so has the same share.
             if layer.is_lost {
                 share = Carried::Part;
@@ -64,6 +67,7 @@ impl<V: StateView> History<'_, V> {
                 let edits = Edits::between_outlines(key, before, Arc::clone(&after));
                 share = Carried::of(&edits.beyond(&settled), &later);
             }
+
             shares.push((unsettled.as_ref(), share));
             (beneath, before) = (layer, after);
         }

@@ -191,12 +191,14 @@ impl Converter<'_> {
         if positions.insert(pointer.to_owned(), position).is_some() {
             return Err(error("a mapping has this key twice; remove one"));
         }
+
         match &node.value {
             Value::Null | Value::Bytes(_) => Ok(Json::Null),
             Value::Bool(value) | Value::YamlBool(_, value) => Ok(Json::Bool(*value)),
             Value::Number(number) => resolve_plain(&number.source_text).map_err(error),
             Value::Styled(text, ScalarStyle::Plain) => resolve_plain(text).map_err(error),
             Value::Text(text) | Value::Styled(text, _) | Value::Date(text) => Ok(text.as_str().into()),
+
             Value::List(items) => {
                 let mut array = Vec::new();
                 for (index, item) in items.iter().enumerate() {
@@ -204,6 +206,7 @@ impl Converter<'_> {
                 }
                 Ok(Json::Array(array))
             }
+
             Value::Map(members) => {
                 let mut object = Map::new();
                 for (written, member) in members {

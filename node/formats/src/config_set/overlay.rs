@@ -70,11 +70,13 @@ impl<'a> Overlay<'a> {
         if let Some(entry) = patch_entries(kustomization).get(MAX_PATCHES) {
             return Err(source.at(entry).error(format!("more than {MAX_PATCHES} patches")));
         }
+
         for entry in patch_entries(kustomization) {
             let target = entry.member("target").filter(|target| target.value != Value::Null);
             if !target.map_or(Ok(true), |target| self.is_target(source, target))? {
                 continue;
             }
+
             let (source, patches) = if let Some(patch) = entry.member("patch") {
                 let lines_before = patch.line;
                 let source = Source { lines_before, ..source };
@@ -94,10 +96,12 @@ impl<'a> Overlay<'a> {
                     }
                 }
             };
+
             for patch in &patches {
                 self.apply_patch(source, patch, target.is_some())?;
             }
         }
+
         let renames = |field| text_member(kustomization, field).is_some();
         self.is_renamed |= renames("namePrefix") || renames("nameSuffix");
         Ok(())
@@ -107,6 +111,7 @@ impl<'a> Overlay<'a> {
     fn apply_patch(&mut self, source: Source<'a>, patch: &Node, is_targeted: bool) -> Result<(), ManifestError> {
         let at = source.at(patch);
         let is_json_patch = matches!(patch.value, Value::List(_));
+        // Without a target, the patch itself has to name the `ConfigSet`.
         if !is_targeted {
             if is_json_patch {
                 return Err(at.error("a JSON patch needs a target; list the kustomization that gives it one"));
@@ -118,6 +123,7 @@ impl<'a> Overlay<'a> {
                     .and_then(find_config_set)
                     .map_or(Ok(()), |_| Err(at.error(reason)));
             }
+
             let name = metadata(patch, "name").ok_or_else(|| at.error("the patch has no metadata.name"))?;
             if Some(name) != metadata(self.set, "name") {
                 let doubt = self.may_be_new_name(name);
@@ -127,11 +133,13 @@ impl<'a> Overlay<'a> {
                     Ok(())
                 };
             }
+
             let namespaces = metadata(patch, "namespace").zip(metadata(self.set, "namespace"));
             if namespaces.is_some_and(|(one, other)| one != other) {
                 return Err(at.error("the patch has the name of the ConfigSet, but another namespace"));
             }
         }
+
         let Some(spec) = &mut self.spec else {
             return Ok(());
         };

@@ -50,14 +50,17 @@ fn find_in_json(text: &str) -> Option<Finding> {
     let mut open_objects: Vec<BTreeSet<String>> = Vec::new();
     let mut last_string = None;
     let mut end = 0;
+
     loop {
         let token = scanner.scan().ok()?;
         let start = scanner.token_start();
+        // The scanner skips more kinds of space between tokens than JSON allows.
         if let Some(offset) = text.get(end..start)?.find(|space: char| !" \t\r\n".contains(space)) {
             return Some((end + offset, "JSON does not allow this kind of space; use a plain one"));
         }
         end = scanner.token_end();
         let source = text.get(start..end)?;
+
         match token? {
             Token::String(string) => {
                 if source.bytes().any(|byte| byte < b' ') {
@@ -68,6 +71,7 @@ fn find_in_json(text: &str) -> Option<Finding> {
                 }
                 last_string = Some(string);
             }
+
             Token::Colon => {
                 let name = last_string.take()?;
                 // By convention these are comments, which no program reads.
@@ -76,11 +80,13 @@ fn find_in_json(text: &str) -> Option<Finding> {
                     return Some((start, "an object has this key twice; remove one of them"));
                 }
             }
+
             Token::Number(_) => {
                 if matches!(source.trim_start_matches('-').as_bytes(), [b'0', b'0'..=b'9', ..]) {
                     return Some((start, "a number has a leading zero; quote it"));
                 }
             }
+
             Token::OpenBrace => open_objects.push(BTreeSet::new()),
             Token::CloseBrace => drop(open_objects.pop()),
             Token::OpenBracket

@@ -73,6 +73,7 @@ pub(crate) fn read_members(items: &[Node], options: &Options, report: &mut Repor
     let label = select_label(items, options)?;
     let prefix = options.prefix.as_deref().unwrap_or_default();
     let separator = options.flatten.as_deref().unwrap_or_default();
+
     let mut members = Members::new();
     let mut budget = ParseBudget::default();
     let mut others = 0_usize;
@@ -89,6 +90,7 @@ pub(crate) fn read_members(items: &[Node], options: &Options, report: &mut Repor
                 .for_key(key);
             return Err(message.suggest_option("prefix", "removes the start of each name, such as /application/"));
         }
+
         match read_value(item, report) {
             Ok(mut node) => {
                 place(&mut node, item.line, 0, &mut budget)?;
@@ -100,9 +102,11 @@ pub(crate) fn read_members(items: &[Node], options: &Options, report: &mut Repor
                 report.skipped_names.push(folders::stored_name(name, separator));
             }
         }
+
         let tags = item.member("tags").map(|tags| &tags.value);
         has_tags |= matches!(tags, Some(Value::Map(tags)) if !tags.is_empty());
     }
+
     if let Some((name, node)) = members.iter().find(|(name, _)| name.contains(FOLDER_SEPARATOR)) {
         let message = Message::warning("Azure's clients get such names with : in place of each slash");
         report.add(message.at_line(node.line).for_key(name));
@@ -122,6 +126,7 @@ pub(crate) fn read_members(items: &[Node], options: &Options, report: &mut Repor
     if has_tags {
         report.add(Message::note("Azure's tags are not kept"));
     }
+
     Ok(members)
 }
 
@@ -149,11 +154,13 @@ fn read_value(item: &Node, report: &mut Report) -> Result<Node, Message> {
     let declared = content_type(item).and_then(|node| node.value.scalar_text());
     let media_type = declared.and_then(|text| text.split(';').next()).unwrap_or_default();
     let media_type = media_type.trim().to_ascii_lowercase();
+
     if key.starts_with(FEATURE_FLAG_PREFIX) {
         let text = "left out, because Confman serves no Azure feature flags; set it as an ordinary key, such as \
                     FeatureManagement:NAME";
         return Err(Message::warning(text));
     }
+
     match media_type.strip_prefix(RESERVED_TYPES) {
         Some("keyvaultref+json") => {
             let text = "this Key Vault reference needs a uri such as https://VAULT.vault.azure.net/secrets/NAME";
@@ -169,6 +176,7 @@ fn read_value(item: &Node, report: &mut Report) -> Result<Node, Message> {
         }
         Some(_) | None => {}
     }
+
     let value = item.member("value").map_or(Value::Null, |node| node.value.clone());
     let subtype = media_type.strip_prefix("application/").unwrap_or_default();
     if let Value::Text(text) = &value
@@ -180,6 +188,7 @@ fn read_value(item: &Node, report: &mut Report) -> Result<Node, Message> {
         let message = Message::warning("kept as text, because it is not the JSON that its content type promises");
         report.add(message.at_line(item.line).for_key(key));
     }
+
     let mut node = Node::new(item.line, value);
     // With `--fields`, a listing may lack the content types.
     if content_type(item).is_none() {

@@ -47,6 +47,7 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
     let Value::List(entries) = &document.value else {
         return Err(malformed(document.line));
     };
+
     let keeps_folders = options.flatten.as_deref() == Some(FOLDER_SEPARATOR);
     let mut keys = Vec::new();
     for entry in entries {
@@ -54,12 +55,14 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
         let value = find_field(entry, "value").map_or(Some(""), Value::scalar_text);
         let (path, value) = field("key").zip(value).ok_or_else(|| malformed(entry.line))?;
         let locate = |message: Message| message.at_line(entry.line).for_key(path);
+
         let Ok(bytes) = STANDARD.decode(value) else {
             let message = locate(Message::error(
                 "the value is not base64, as it is in an export from Consul",
             ));
             return Err(suggest_other_lists(message));
         };
+
         // Without flags, this may be another list of keys, and a word such as `blue` is base64 by chance.
         if field("flags").is_none() && std::str::from_utf8(&bytes).is_err() {
             let message = locate(Message::warning("read as Consul's base64, which gives a binary value"));
@@ -68,12 +71,14 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
         if field("flags").is_some_and(|flags| flags != "0") {
             report.add(locate(Message::warning("Consul's flags are not kept")));
         }
+
         if keeps_folders || !path.ends_with('/') {
             keys.push((path, Node::new(entry.line, Value::from_bytes(bytes))));
         } else if !bytes.is_empty() {
             report.add(locate(Message::warning(FOLDER_VALUE_LEFT_OUT)));
         }
     }
+
     let folder = base_folder(&keys, options, report);
     let (mut outside, mut members, mut note, mut warning) = (0_usize, Members::new(), None, None);
     for (path, node) in keys {
@@ -81,6 +86,7 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
             outside += usize::from(!path.ends_with('/'));
             continue;
         };
+
         // The entry of the folder itself has no name to be stored under.
         if name.is_empty() && keeps_folders {
             if node.value.scalar_text() != Some("") {
@@ -88,6 +94,7 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
             }
             continue;
         }
+
         if name.contains('/') && options.flatten.is_none() {
             return Err(Message::error("the key is in a subfolder")
                 .at_line(node.line)
@@ -102,6 +109,7 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
             let message = message.at_line(node.line).for_key(path);
             warning = Some(message.suggest("flatten", "/", KEEPS_FOLDERS));
         }
+
         if let Some(separator) = options.flatten.as_deref() {
             let arrays = ArrayStyle::Keep;
             for segment in name.split('/') {
@@ -110,6 +118,7 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
         }
         members.push((name.replace('/', options.flatten.as_deref().unwrap_or_default()), node));
     }
+
     report.add_if_some(note);
     report.add_if_some(warning);
     if outside > 0 {

@@ -17,6 +17,7 @@ pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -
     let (mut top_level, mut budget) = (Members::new(), ParseBudget::default());
     let mut sections: BTreeMap<&str, (usize, Members)> = BTreeMap::new();
     let mut members = &mut top_level;
+
     // `open_indent` is the indentation of the last name while its value may continue on the next line. `blank_lines`
     // counts the blank lines since that value's last line.
     let (mut open_indent, mut blank_lines) = (None, 0);
@@ -26,9 +27,11 @@ pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -
             blank_lines += usize::from(content.is_empty());
             continue;
         }
+
         budget.count_value(line, 2)?;
         let indent = raw_line.len() - raw_line.trim_start().len();
         let line_breaks = std::mem::take(&mut blank_lines) + 1;
+        // A line that is indented deeper than the last name continues that name's value.
         if open_indent.is_some_and(|open_indent| indent > open_indent)
             && let Some((name, node)) = members.last_mut()
             && let Value::Text(value) = &mut node.value
@@ -50,6 +53,7 @@ pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -
             members.push((name.to_owned(), Node::new(line, value)));
         }
     }
+
     let sections = sections.into_iter();
     top_level.extend(sections.map(|(name, (line, members))| (name.to_owned(), Node::new(line, Value::Map(members)))));
     top_level.sort_by_key(|(_, node)| node.line);

@@ -58,6 +58,7 @@ fn parse_member(
     quotes: Option<QuoteMode>,
     report: &mut Report,
 ) -> Result<(String, Node), ParseError> {
+    // The name ends at the first blank, `=` or `:` that no backslash escapes.
     let mut is_escaped = false;
     let end = logical_line.find(|character: char| {
         let is_end = !is_escaped && (BLANK.contains(&character) || matches!(character, '=' | ':'));
@@ -68,10 +69,12 @@ fn parse_member(
     let rest = rest.trim_start_matches(BLANK);
     let separated = rest.strip_prefix(['=', ':']);
     let written = separated.unwrap_or(rest).trim_start_matches(BLANK);
+
     let reason = r"\u needs four hex digits of a character; write a backslash as \\";
     let malformed = || ParseError::new(line, reason);
     let (name, _) = unescape(name).ok_or_else(malformed)?;
     let (value, drops_backslash) = unescape(written).ok_or_else(malformed)?;
+
     let mut warn = |text: &str| report.add(Message::warning(text).at_line(line).for_key(&name));
     if separated.is_none() {
         warn("there is no = or : so the first word is the key, as in Java");
@@ -82,6 +85,7 @@ fn parse_member(
     if written.trim() != written {
         warn("white space around the value, or a no-break space, is kept, as in Java");
     }
+
     let inside = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
     let inside = ['"', '\''].into_iter().find_map(inside);
     if inside.is_some() && quotes.is_none() {
@@ -90,6 +94,7 @@ fn parse_member(
             .suggest("quotes", "strip", "removes them");
         report.add(message.at_line(line).for_key(&name));
     }
+
     let value = inside.filter(|_| quotes == Some(QuoteMode::Strip)).unwrap_or(&value);
     Ok((name, Node::new(line, Value::Text(value.to_owned()))))
 }

@@ -93,6 +93,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
         if self.dialect == Dialect::Go && event.tag().is_some_and(|tag| tag.core_suffix() != Some("str")) {
             return Err(ParseError::new(line, "no tag but !!str is supported; remove it"));
         }
+
         let is_text = event
             .tag()
             .map_or(Ok(false), |tag| is_string_tag(tag, line, self.dialect))?;
@@ -123,11 +124,13 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
         } else {
             Value::Map(self.read_members(depth + 1)?)
         };
+
         let mut node = Node::new(line, value);
         if let Some((text, ScalarStyle::Literal)) = event.scalar() {
             // The span of a block starts after its leading empty lines.
             node.text_line = line.saturating_sub(text.len() - text.trim_start_matches('\n').len());
         }
+
         if let Some(anchor) = event.anchor_id() {
             count_copy(&node, line, depth, self.copied_bytes)?;
             self.anchors.insert(anchor, node.clone());
@@ -257,6 +260,7 @@ fn parse_number(text: &str) -> Option<Value> {
     if matches!(unsigned, ".inf" | ".Inf" | ".INF") || matches!(text, ".nan" | ".NaN" | ".NAN") {
         return Some(Value::from_number(text, None, NumberSpelling::Number));
     }
+
     for (prefix, radix) in [("0x", 16), ("0o", 8)] {
         let digits = text.strip_prefix(prefix).filter(|digits| !digits.is_empty());
         if let Some(digits) = digits.filter(|digits| digits.chars().all(|digit| digit.is_digit(radix))) {
@@ -264,6 +268,7 @@ fn parse_number(text: &str) -> Option<Value> {
             return Some(Value::from_number(text, json, NumberSpelling::Number));
         }
     }
+
     let is_grouped = unsigned.contains('_') && unsigned.starts_with(|first: char| first.is_ascii_digit());
     let ungrouped = unsigned.replace('_', "");
     let unsigned = if is_grouped { &ungrouped } else { unsigned };
@@ -274,6 +279,8 @@ fn parse_number(text: &str) -> Option<Value> {
     if whole.len() + fraction.len() == 0 || power.is_empty() || !digits.all(|byte| byte.is_ascii_digit()) {
         return None;
     }
+
+    // A number may be meant as text if it looks like a version, such as 1.10, or has a leading zero.
     let is_version = fraction.ends_with('0') && !fraction.trim_end_matches('0').is_empty();
     let spelling = if is_grouped {
         NumberSpelling::Text
@@ -282,6 +289,8 @@ fn parse_number(text: &str) -> Option<Value> {
     } else {
         NumberSpelling::Number
     };
+
+    // JSON allows no plus sign, no leading zeros and no point without digits on both sides.
     let sign = if text.starts_with('-') { "-" } else { "" };
     let whole = Some(whole.trim_start_matches('0')).filter(|whole| !whole.is_empty());
     let point = if fraction.is_empty() { "" } else { "." };

@@ -79,6 +79,7 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
             .field("Content-Encoding")
             .limit("identity"));
     }
+
     let limit = if matches!(
         ctx.route.id,
         RouteId::SubmitRequest | RouteId::PublishDeploy | RouteId::AdmitDeploy
@@ -92,9 +93,11 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
     if content_length.is_some_and(|length| length > limit.value as u64) {
         return Err(body_too_large(limit));
     }
+
     if body.is_end_stream() {
         return Ok(Bytes::new());
     }
+
     let length = body.size_hint().exact().and_then(|length| usize::try_from(length).ok());
     let (mut body, mut bytes) = (Limited::new(body, limit.value), Vec::new());
     let deadline = Instant::now() + limits::BODY_TIMEOUT.duration();
@@ -110,6 +113,7 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
             return Ok(bytes.into());
         }
     }
+
     let max_bytes = length.unwrap_or(usize::MAX).min(limit.value);
     let waiting_since = Instant::now();
     if let Some(reservation) = &ctx.reservation
@@ -118,6 +122,8 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
         Box::pin(ctx.long_wait_without_slot(reservation.reserve(max_bytes))).await?;
     }
     bytes.reserve_exact(length.map_or(0, |_| max_bytes));
+
+    // The time spent waiting for memory does not count against the client.
     let deadline = deadline + waiting_since.elapsed();
     read_with_deadline(ctx, deadline, read_until_over(usize::MAX, &mut body, &mut bytes, limit)).await?;
     if let Some(reservation) = &ctx.reservation {

@@ -27,6 +27,7 @@ pub(in crate::http) fn record(
     if result.as_ref().is_ok_and(is_plain) {
         return;
     }
+
     let mut notes = notes::take();
     let cause = match result {
         Ok(response) if response.status() == StatusCode::NOT_FOUND => hidden_refusal(&notes),
@@ -36,6 +37,7 @@ pub(in crate::http) fn record(
     let Some(cause) = cause else {
         return;
     };
+
     // The name in an invalid stamp proves nothing.
     if matches!(result, Err(problem) if problem.kind() == Some(ProblemType::InvalidStamp)) {
         notes.relayed = None;
@@ -46,11 +48,13 @@ pub(in crate::http) fn record(
         (None, Some(_)) => Event::Unauthenticated,
         (Some(_), Some(_)) => Event::Refused,
     };
+
     let method = route.method.name();
     let request = match notes.relayed.and_then(|relayed| relayed.object) {
         Some(object) => format!("{method} {path} for {object}"),
         None => format!("{method} {path}"),
     };
+
     let entry = Entry {
         principal,
         address: remote.map(|remote| remote.0.to_canonical()),

@@ -73,22 +73,26 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
     // The log index of the last change that another author made.
     let mut skipped = None;
     let resets = scan.view.time_resets();
+
     while let Some((event, is_visible)) = events.pop_newest()? {
         if Some(resets.corrected(event.position.index, event.time)) < filter.from {
             break;
         }
+
         let is_listed = is_visible
             && !repeats_rollout_move(&event)
             && skipped != Some(event.position.index)
             && (filter.key.is_none() || filter.key == event.resource.key)
             && (PUBLISHING_ACTIONS.contains(&event.action) || SETTINGS_ACTIONS.contains(&event.action));
         let starts_item = is_listed && items.last().is_none_or(|item| item.index != event.position.index);
+
         let is_full = (starts_item && items.len() == scan.limit) || keys == limits::PAGE_SIZE.value || values.is_full();
         if last.is_some() && (is_full || scan.is_out_of_time()) {
             next = last;
             break;
         }
         last = Some((event.position.index, event.seq));
+
         if starts_item {
             request = changes::load_request(scan, &event)?;
             let mut item = changes::describe(scan, &event, request.as_ref())?;
@@ -102,12 +106,15 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
             }
             items.push(item);
         }
+
         if is_listed && let Some(item) = items.last_mut() {
             item.keys
                 .extend(changes::describe_key(scan, &mut values, &event, request.as_ref())?);
             keys += 1;
         }
     }
+
+    // The events came newest first, so each item has its keys in reverse order.
     for item in &mut items {
         item.keys.reverse();
     }

@@ -108,6 +108,7 @@ pub(super) fn select_values(
     if !view.namespaces().contains_key(namespace) {
         return Ok(selection);
     }
+
     let layers = view_layers(view, namespace);
     for pattern in patterns.iter().filter(|pattern| !pattern.text.contains('/')) {
         // A scan starts after a key, so the key that equals the pattern is looked up separately.
@@ -115,6 +116,7 @@ pub(super) fn select_values(
         let first = exact.as_ref().map(|key| view.effective_version(&layers, key));
         let mut batch = Vec::from_iter(first.transpose()?.flatten());
         let (mut position, mut has_next) = (exact.max(after.clone()), pattern.is_prefix);
+
         loop {
             for version in batch.drain(..).filter(|version| pattern.matches(version.key.as_str())) {
                 if Some(&version.key) <= after.as_ref() {
@@ -124,6 +126,7 @@ pub(super) fn select_values(
                     selection.has_more = true;
                     return Ok(selection);
                 }
+
                 let bytes = version.value.as_ref().map_or(0, |value| value.canonical_bytes().len());
                 *budget = PageBudget {
                     items: budget.items - 1,
@@ -132,6 +135,7 @@ pub(super) fn select_values(
                 after = Some(version.key.clone());
                 selection.versions.push(version);
             }
+
             if !has_next {
                 break;
             }
@@ -142,5 +146,6 @@ pub(super) fn select_values(
             has_next = last.is_some_and(|last| last < pattern.text.as_str() || pattern.matches(last));
         }
     }
+
     Ok(selection)
 }

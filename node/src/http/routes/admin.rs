@@ -100,12 +100,14 @@ pub(super) async fn request_leader_transfer(
 pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let incoming = begin_admin_write(app, ctx, body).await?;
     tracing::info!(by = %incoming.actor.principal, "taking a snapshot");
+
     // Read the index from the state, because Raft's metrics may lag behind it.
     let applied = app
         .reader
         .state()
         .applied_position()
         .map_or(0, |position| position.index);
+
     let internal_error = |error: &dyn std::error::Error| {
         tracing::error!(error = with_causes(error), "a snapshot cannot be taken");
         Problem::new(ProblemType::Internal, "the node failed; its log says why")
@@ -115,6 +117,7 @@ pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Resul
         .snapshot()
         .await
         .map_err(|error| internal_error(&error))?;
+
     let wait = app.raft.wait(Some(SNAPSHOT_TIMEOUT));
     let wait = wait
         .metrics(
@@ -122,12 +125,14 @@ pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Resul
             "the snapshot",
         )
         .await;
+
     if app.disk_space().is_low_locally() {
         // Free space matters more than the log kept for lagging members, which can install the snapshot instead. Raft
         // never purges past the snapshot.
         let purged = app.raft.trigger().purge_log(applied).await;
         purged.map_err(|error| internal_error(&error))?;
     }
+
     let status = if wait.is_ok() {
         StatusCode::OK
     } else {

@@ -58,6 +58,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let range = page_range(ctx, order, limit, after)?;
     let with_values = ctx.bool_parameter("values")?;
     let with_detail = ctx.bool_parameter("detail")?;
+
     let actor = ctx.authenticated()?.clone();
     let may_read = |namespaces: &Namespaces| {
         namespaces.contains_key(&namespace) && is_allowed(namespaces, &actor, Action::ReadPublished, &namespace)
@@ -68,6 +69,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let detail = "the path names no namespace that the caller may read";
         return Err(Problem::new(ProblemType::NotFound, detail));
     }
+
     let is_readable =
         move |event: &AuditEvent| is_allowed(&namespaces, &actor, Action::ReadPublished, &event.resource.namespace);
     let mut response = if is_export {
@@ -94,6 +96,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                 if is_too_new || filter.is_past_time_range(time, order) {
                     return FilterAction::End;
                 }
+
                 let is_visible = is_inherited(event) || is_readable(event);
                 match is_visible.then(|| filter.matches(view, event)) {
                     Some(Ok(true)) => FilterAction::Keep,
@@ -104,10 +107,12 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                     }
                 }
             });
+
             let page = failed.map_or(page, Err)?;
             let names = with_detail.then(|| request_names::of_events(view, &caller, &page.items));
             Ok((page, names))
         });
+
         let (mut page, names) = page.await?;
         hide_audit_members(ctx.headers(), &mut page.items);
         let detail_of = |event: &AuditEvent| names.as_ref().map(|names| detail_with_name(event, names));
@@ -127,6 +132,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         };
         listing::respond_with_json(ctx.headers(), json).await?
     };
+
     reply::set_freshness_headers(&mut response, read_point);
     let cluster = app.reader.state().cluster();
     if let Some(id) = cluster.and_then(|it| HeaderValue::try_from(it.cluster_id.to_string()).ok()) {

@@ -51,6 +51,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         let detail = "only current values are served here; read earlier ones from /api/v1/history";
         return Err(Problem::new(ProblemType::InvalidParameter, detail).field("Accept-Datetime"));
     }
+
     let path = target::percent_decode(target::strip_route_prefix(ctx.path(), "/azure/"));
     let (root, rest) = path.split_once("/kv").ok_or_else(not_found)?;
     let (root, key) = (parse_root(root)?, rest.strip_prefix('/'));
@@ -65,6 +66,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         Some(key) => (exact(key), exact(ctx.parameter("label").unwrap_or(""))),
         None => (filter("key")?, filter("label")?),
     };
+
     let after = ctx
         .parameter("after")
         .or(ctx.parameter("After"))
@@ -75,6 +77,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         Some(start) if start.changed > app.validator().applied_position().index => app.read_barrier().await?,
         Some(_) | None => app.wait_for_consistency(ctx, |_| true).await?,
     };
+
     let labels = resolve_labels(ctx, &app.reader.state().namespaces(), &root, &labels)?;
     let query = ctx.head().uri.query().unwrap_or("");
     let (mut inputs, mut changed) = (query.to_owned(), 0);
@@ -88,6 +91,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         // Writing to a string does not fail.
         let _ = write!(inputs, " {namespace} {} {}", index.revision, served.cache_key_part());
     }
+
     let first_page_change = after.as_ref().map(|start| start.changed);
     let render = async {
         let labels = labels.clone().into_iter().zip(views.clone()).collect();
@@ -100,11 +104,13 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     };
     let namespaces: Vec<_> = labels.values().collect();
     let rendered = adapter::cached(app, ctx, &namespaces, &inputs, render).await?;
+
     // A conditional request only asks whether to reload.
     if let Some(expected) = first_page_change.filter(|_| !ctx.headers().contains_key(IF_NONE_MATCH)) {
         check_unchanged(app, ctx, &labels, expected, rendered.revision).await?;
     }
     let mut response = conditional_response(ctx, &rendered, if key.is_some() { ITEM_TYPE } else { LIST_TYPE })?;
+
     // Providers poll for feature flags too, which says nothing about the values that they have.
     let has_values =
         rendered.status.is_success() && !query.contains(".appconfig.featureflag") && ctx.head().method == Method::GET;
@@ -116,6 +122,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         };
         adapter::record_read(app, ctx, namespace, served, index);
     }
+
     if let Some(served) = Served::most_held(&views) {
         served.set_headers(&mut response);
     }
@@ -283,6 +290,7 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
             ));
         }
     }
+
     let rendered = match (list_query, items.last()) {
         (None, None) => RenderedView {
             status: StatusCode::NOT_FOUND,
@@ -292,6 +300,7 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
             etag: Some(item.etag),
             ..RenderedView::new(reply::to_json(item)?, has_secrets)
         },
+
         (Some(query), _) => {
             let link = last_key
                 .filter(|_| page.has_more)
@@ -312,6 +321,7 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
             }
         }
     };
+
     Ok(RenderedView {
         revision: page.revision,
         ..rendered

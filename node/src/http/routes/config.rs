@@ -66,9 +66,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         Ok(None) => (PathTarget::parse(path)?, false),
         Err(problem) => return Err(problem),
     };
+
     let actor = ctx.authenticated()?;
     let may_read = |namespaces: &Namespaces| target.resolve(namespaces, actor, Action::ReadPublished).is_some();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
+
     let namespaces = app.reader.state().namespaces();
     match target.resolve(&namespaces, actor, Action::ReadPublished) {
         Some(ResolvedTarget::Namespace(namespace)) => {
@@ -76,6 +78,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             if first_read::wait(app, ctx, namespace, &served).await? {
                 return Box::pin(read(app, ctx)).await;
             }
+
             let mut response = list::list(app, ctx, namespace, read_point).await?;
             if ctx.bool_parameter("values")? {
                 app.record_read(ctx, namespace, ReadScope::Own, &served, read_point.index);
@@ -83,6 +86,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             served.set_headers(&mut response);
             Ok(response)
         }
+
         Some(ResolvedTarget::Key(key)) if wants_meta => meta::read(app, key),
         Some(ResolvedTarget::Key(key)) => {
             let served = match ctx.parameter("version") {
@@ -109,6 +113,7 @@ async fn read_value(
 ) -> Result<Response<Body>, Problem> {
     let number = version_parameter(ctx)?;
     let representation = negotiate::select_representation(ctx.headers())?;
+
     let state = app.reader.state();
     let found = match number {
         None if served.is_staged() => served.staged_version(state, &target.namespace, &target.key),
@@ -120,6 +125,7 @@ async fn read_value(
     };
     let found = found.map_err(|error| storage_problem(&error))?;
     let found = found.and_then(|version| Some((version.digest?, version)));
+
     if found.is_some() {
         reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "failures", "limit", "cursor"])?;
     }
@@ -127,11 +133,13 @@ async fn read_value(
     if number.is_none() && (found.is_some() || served.attempt > 0) {
         app.record_read(ctx, &target.namespace, ReadScope::Own, served, read_point.index);
     }
+
     let Some((digest, version)) = found else {
         let mut response = missing_key_response(ctx, read_point);
         served.set_headers(&mut response);
         return Ok(response);
     };
+
     let is_secret = app.validator().marked_keys(&target.namespace).await.is_secret(&version);
     let version = app.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
@@ -140,6 +148,7 @@ async fn read_value(
         let value = version.value.as_ref().ok_or_else(not_found)?;
         value_response(value, representation, || json_document(&version))?
     };
+
     reply::set_value_headers(&mut response, version.number, &digest);
     if let Some(since) = app.rotation.due_since(&version) {
         reply::set_rotation_due(&mut response, since);

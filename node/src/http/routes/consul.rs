@@ -73,6 +73,7 @@ impl KvQuery {
         let flag = flags.into_iter().find(|(name, _)| ctx.parameter(name).is_some());
         let shape = flag.map_or(Shape::Pair, |(_, shape)| shape);
         let is_prefix = matches!(shape, Shape::Keys | Shape::Pairs);
+
         let path = target::percent_decode(target::strip_route_prefix(ctx.path(), "/v1/kv"));
         let path = path.trim_start_matches('/');
         if path.is_empty() && !is_prefix {
@@ -82,6 +83,7 @@ impl KvQuery {
             )
             .field("key"));
         }
+
         let namespaces = app.reader.state().namespaces();
         let whole = if is_prefix { parse_folder(path) } else { None };
         let whole = whole.filter(|whole| namespaces.contains_key(whole));
@@ -89,6 +91,7 @@ impl KvQuery {
             Some(namespace) if !path.is_empty() && !path.ends_with('/') => (namespace, format!("{path}/"), ""),
             Some(_) | None => split_path(path),
         };
+
         let Handover { keeper, deciders } = Handover::find(app, ctx, &namespaces, &namespace, &folder)?;
         let pattern = NamePattern {
             text: name.to_owned(),
@@ -106,6 +109,7 @@ impl KvQuery {
         if let Some(keeper) = keeper {
             query.move_to_keeper(keeper, path);
         }
+
         adapter::authorize(ctx, &namespaces, &query.namespace)?;
         // After a comma comes a profile that no namespace can be named after.
         if !namespaces.contains_key(&query.namespace) || query.folder.ends_with(',') {
@@ -155,10 +159,12 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         Some(_) => app.read_barrier().await?,
         None => app.wait_for_consistency(ctx, |_| true).await?,
     };
+
     let query = KvQuery::resolve(app, ctx)?;
     if first_read::wait(app, ctx, &query.namespace, &query.served).await? {
         return Box::pin(read(app, ctx)).await;
     }
+
     let view = query.served.adjust(current_index(app, &query.namespace).await?);
     let index = query.consul_index(app, view.changed).await?;
     let separator = ctx.parameter("separator").unwrap_or("");
@@ -172,10 +178,12 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     // Boxed only if it runs: most reads are cached, and would copy this large future for nothing.
     let render = async { Box::pin(load_and_render(app, &query, separator, index)).await };
     let rendered = adapter::cached(app, ctx, &[&query.namespace], &inputs, render).await?;
+
     if !query.deciders.is_empty() && KvQuery::resolve(app, ctx)?.namespace != query.namespace {
         // The folder changed hands during this read, which may have found it empty.
         return Box::pin(read(app, ctx)).await;
     }
+
     let mut response = if query.shape == Shape::Raw {
         let mut response = rendered.to_response(HeaderValue::from_static("text/plain; charset=utf-8"));
         // The console shares this origin, so a browser must not take a value for a page.
@@ -186,6 +194,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     } else {
         rendered.to_response(reply::JSON_CONTENT_TYPE)
     };
+
     let has_values = rendered.status.is_success() && query.shape != Shape::Keys;
     // Listing the keys does not fetch a change.
     let served = Some(&query.served).filter(|_| query.shape != Shape::Keys);
@@ -203,6 +212,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
             0
         },
     );
+
     query.served.set_headers(&mut response);
     reply::set_freshness_headers(&mut response, read_point);
     set_query_headers(app, &mut response, index);
@@ -245,6 +255,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
         })?;
         Ok((gate.has_secrets(&selection.versions), selection))
     });
+
     let (has_secrets, selection) = selection.await?;
     if selection.has_more {
         return Err(super::effective::view_too_large("read a longer prefix"));
@@ -256,6 +267,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
             ..RenderedView::default()
         });
     }
+
     let (query, separator, secrets) = (query.clone(), separator.to_owned(), app.validator().secrets().clone());
     let render = move || {
         if query.shape == Shape::Keys {
@@ -264,6 +276,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
                 false,
             ));
         }
+
         let mut pairs = Vec::new();
         for version in versions {
             let version = decrypt_version(&secrets, version)?;

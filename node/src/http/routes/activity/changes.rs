@@ -197,6 +197,7 @@ pub(super) fn describe_key(
     let (namespace, Some(key)) = (&event.resource.namespace, &event.resource.key) else {
         return Ok(None);
     };
+
     let (mut sides, mut replaced) = ([None, None], false);
     if let Some(change) = event
         .change
@@ -219,6 +220,7 @@ pub(super) fn describe_key(
         }
         replaced = scan.view.entry(namespace, key)?.map(|entry| entry.last_version) != change.new_version;
     }
+
     // One value of a secret hints at the others, even if no schema marks the key any more.
     let secret = Some(OmissionReason::Secret);
     if sides.iter().flatten().any(|side| side.omitted == secret)
@@ -232,6 +234,7 @@ pub(super) fn describe_key(
             (side.value, side.value_type, side.omitted) = (None, None, secret);
         }
     }
+
     let [before, after] = sides;
     Ok(Some(ActivityKey {
         key: key.clone(),

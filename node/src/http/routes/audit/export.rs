@@ -244,6 +244,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         .await?;
     let cluster = cluster.ok_or_else(|| Problem::new(ProblemType::NotInitialised, "the cluster is not initialised"))?;
     let cluster_id = cluster.cluster_id.clone();
+
     let permit = Arc::clone(app.audit_permits()).acquire_owned().await;
     // This view is at least as new as the head, so the search misses no event of the export.
     let search = app.read_blocking(move |view| {
@@ -255,6 +256,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         Ok((scope, filtered, has_gaps, hiding_resets, had_owner))
     });
     let (scope, filtered, has_gaps, hiding_resets, had_owner) = search.await?;
+
     let begin = AuditLine::Begin(AuditBegin {
         format: AuditBegin::FORMAT,
         cluster_id,
@@ -267,6 +269,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         tracing::error!(%error, "an export cannot be written as JSON");
         Problem::new(ProblemType::Internal, "the export cannot be written as JSON")
     })?;
+
     let exporter = AuditExporter {
         state: app.reader.state().clone(),
         permits: Arc::clone(app.audit_permits()),
@@ -283,6 +286,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         is_done: false,
     };
     let chunks = futures::stream::try_unfold(exporter, AuditExporter::next_chunk);
+
     let mut response = Response::new(Body::from_stream(chunks));
     let content_type = HeaderValue::from_static(EXPORT_MEDIA_TYPES[0]);
     response.headers_mut().insert(CONTENT_TYPE, content_type);

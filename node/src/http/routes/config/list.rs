@@ -76,6 +76,7 @@ pub(super) async fn list(
     if ctx.parameter("version").is_some() {
         return Err(bad_parameter("version", "is for keys; the path names a namespace"));
     }
+
     let limit = ctx.page_limit()?;
     let with_values = ctx.bool_parameter("values")?;
     let (start, previous_index) = start_position(ctx, namespace)?;
@@ -83,6 +84,7 @@ pub(super) async fn list(
         // The previous page came from a node that is ahead of this one.
         app.read_barrier().await?;
     }
+
     let query = KeyListQuery {
         caller: ctx.authenticated()?.clone(),
         application: Application::of_request(app, ctx),
@@ -93,6 +95,7 @@ pub(super) async fn list(
         secrets: with_values.then(|| app.validator().secrets().clone()),
         prefix: to_stored(ctx.parameter("prefix").unwrap_or("")).into_owned(),
     };
+
     let page = app.read_values(move |gate| {
         let view = gate.view;
         let splits_change_set = previous_index
@@ -105,11 +108,13 @@ pub(super) async fn list(
             index,
         ))
     });
+
     let (partial, splits_change_set, index) = page.await?;
     if splits_change_set {
         let detail = "a change set may have been published since the last page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
     }
+
     let PartialPage {
         mut body,
         next,
@@ -125,6 +130,7 @@ pub(super) async fn list(
     };
     serde_json::to_writer(&mut body, &pagination).map_err(|error| storage_problem(&error))?;
     body.push(b'}');
+
     let mut response = listing::respond_with_json(ctx.headers(), body).await?;
     if has_secrets {
         reply::set_has_secret(&mut response);
@@ -143,6 +149,7 @@ impl KeyListQuery {
         let Some(namespace) = self.start.key.as_ref().map(|_| &self.start.namespace) else {
             return Ok(false);
         };
+
         let mut range = AuditRange {
             from: Bound::Excluded(AuditPosition {
                 index: since,
@@ -153,12 +160,14 @@ impl KeyListQuery {
             limit: 1,
             walk: 1000,
         };
+
         if self.served(view, namespace).switched_at > since {
             return Ok(true);
         }
         if view.content_revision(namespace)? <= since {
             return Ok(false);
         }
+
         for _ in 0..MAX_AUDIT_PAGES {
             let found = view.audit_in_subtree(namespace, range, |event| {
                 let is_in_change_set = event
@@ -178,6 +187,8 @@ impl KeyListQuery {
                 Some(_) | None => return Ok(!found.items.is_empty()),
             }
         }
+
+        // Too many events remain to look through, so assume that a change set is among them.
         Ok(true)
     }
 
