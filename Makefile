@@ -1,4 +1,4 @@
-# Entry points for building and testing; CI runs the same ones (.ci/run). `make help` lists them.
+# Entry points for building and testing; CI runs the same ones (.ci/run). `make help-all` lists them.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
@@ -19,6 +19,8 @@ ifneq ($(filter-out $(UNOPTIMISED_GOALS),$(MAKECMDGOALS)),)
 export CARGO_PROFILE_DEV_OPT_LEVEL ?= 1
 endif
 
+EVERYDAY_GOALS := help-all run demo demo-shell demo-down install-plugin build check lint fix test test-all
+
 # Always the whole workspace: building one crate alone would choose other features and build dependencies twice.
 BINARIES := $(CARGO_TARGET_DIR)/debug
 STEP := e2e/scripts/step
@@ -38,19 +40,22 @@ NEWEST := $(HOME)/.cache/confman/kube/bin/newest
 ##@ Getting started
 
 .PHONY: help
-help: ## List the targets
+help: ## List the everyday targets
+	@awk -F ':.*## ' 'index(" $(EVERYDAY_GOALS) ", " " $$1 " ") { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
+
+.PHONY: help-all
+help-all: ## List every target, with the long suites, benchmarks and releases
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } \
 	/^[a-z0-9-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' Makefile
 
 .PHONY: run
 run: run-build ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.local/share/confman/dev PORT=8080)
-	@CONFMAN_LOG=$${CONFMAN_LOG:-warn,confman::access=info} exec "$(BINARIES)/confman-node" dev --samples --port "$${PORT:-8080}" \
-	--data-dir "$${DATA_DIR:-$${XDG_DATA_HOME:-$$HOME/.local/share}/confman/dev}"
+	@exec e2e/scripts/run "$(BINARIES)"
 
 .PHONY: run-build
 run-build:
 	@e2e/scripts/prepare node
-	@$(STEP) "build the node and the plugin" cargo build --workspace --locked --bin confman-node --bin kubectl-confman
+	@$(STEP) "build the node" cargo build --workspace --locked --bin confman-node
 
 .PHONY: demo
 demo: prepare build ## Run the demo on Kubernetes with real pods, and leave it running (CLUSTER=local|kind|current)

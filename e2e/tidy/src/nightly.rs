@@ -5,7 +5,7 @@ use super::{Finding, TrackedFile};
 
 const LIST: &str = "e2e/nightly.txt";
 
-/// The groups of `make help` whose targets need no line in the list.
+/// The groups of `make help-all` whose targets need no line in the list.
 const GROUPS_WITHOUT_SUITES: [&str; 3] = ["Getting started", "Development", "Release"];
 
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
@@ -23,7 +23,7 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
         };
         let mut report = |text: String| findings.push(Finding::new(LIST, number, text));
         if !targets.iter().any(|target| target.name == name) {
-            report(format!("`make help` has no target {name}"));
+            report(format!("`make help-all` has no target {name}"));
         }
         if listed.contains(&name) {
             report(format!("{name} is listed twice"));

@@ -7,7 +7,8 @@ use std::process::Command;
 use anyhow::Context as _;
 use confman_e2e::harness::release::{Release, released_binaries};
 
-const BINARIES: [&str; 3] = ["confman-node", "confman-operator", "kubectl-confman"];
+const PLUGIN: &str = "kubectl-confman";
+const BINARIES: [&str; 3] = ["confman-node", "confman-operator", PLUGIN];
 
 /// One line for each fact about the binaries in `directory`.
 fn facts(directory: &Path) -> anyhow::Result<BTreeSet<String>> {
@@ -40,9 +41,19 @@ fn facts(directory: &Path) -> anyhow::Result<BTreeSet<String>> {
                 facts.extend(attributes(text).map(|attribute| format!("{subject} {attribute}")));
             }
         }
+        if words.len() > 1 && words[0] == PLUGIN {
+            facts.extend(shared_options(&facts, &command));
+        }
         facts.insert(command);
     }
     Ok(facts)
+}
+
+/// The plugin lists the options of every command once, in its overview. Returns them as facts about `command`.
+fn shared_options(facts: &BTreeSet<String>, command: &str) -> Vec<String> {
+    let options = facts.iter().filter_map(|fact| fact.strip_prefix(PLUGIN)?.strip_prefix(" -"));
+    let shared = options.filter(|option| !["V", "-version"].contains(option));
+    shared.map(|option| format!("{command} -{option}")).collect()
 }
 
 /// The `[env: …]`, `[default: …]` and `[possible values: …]` of one line, with one item for each value.

@@ -66,13 +66,15 @@ bob() {{ CONFMAN_TOKEN="${{BOB##* }}" plugin "$@"; }}
     )
 }
 
-/// Returns the quoted path of the plugin beside this program, or else its name, for the shell to find in `PATH`.
+/// Returns a command that prefers the plugin beside this program to one in `PATH`. The shell looks for it on each call,
+/// because `make run` builds it after the node has started.
 fn plugin_command() -> String {
-    let sibling = std::env::current_exe().map(|own| own.with_file_name(PLUGIN));
-    match sibling {
-        Ok(path) if path.is_file() => format!("'{}'", path.to_string_lossy().replace('\'', r"'\''")),
-        Ok(_) | Err(_) => PLUGIN.to_owned(),
-    }
+    let program = std::env::current_exe().unwrap_or_default();
+    let Some(directory) = program.parent() else {
+        return PLUGIN.to_owned();
+    };
+    let quoted = directory.to_string_lossy().replace('\'', r"'\''");
+    format!(r#"PATH='{quoted}':"$PATH" {PLUGIN}"#)
 }
 
 async fn add_payments(ada: &Client, bob: &Client) -> anyhow::Result<()> {

@@ -94,6 +94,22 @@ mod tests {
     }
 
     #[test]
+    fn shared_options_are_listed_once_and_work_after_any_command() {
+        let help = |line: &str| {
+            let shown = parser().try_get_matches_from(line.split(' '));
+            shown.expect_err("clap returns help as an error").to_string()
+        };
+        assert!(help("kubectl-confman -h").contains("--kubeconfig"));
+        assert!(!help("kubectl-confman rollout abort -h").contains("--kubeconfig"));
+
+        for line in ["-n apps rollout status a", "rollout -n apps status a", "rollout status a -n apps"] {
+            let matches = parser().try_get_matches_from(format!("kubectl-confman {line}").split(' '));
+            let args = Args::from_arg_matches(&matches.expect(line)).expect(line);
+            assert_eq!(args.options.namespace.as_deref(), Some("apps"), "{line}");
+        }
+    }
+
+    #[test]
     fn every_example_parses_alike_with_either_reason_flag() {
         let parse = |line: &str| {
             let matches = parser().try_get_matches_from(format!("kubectl-confman {line}").split(' '));

@@ -1,12 +1,27 @@
-//! Lays out `--help`: the commands grouped by job, each with an example.
+//! Lays out `--help`: the everyday commands, then all commands grouped by job, each with an example.
 
 use std::fmt::Write as _;
 
-use clap::Command;
+use clap::{Arg, Command};
 
 use crate::output::table::{BOLD, DIM};
 
 const TEMPLATE: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}{all-args}{after-help}";
+
+const SHARED_OPTIONS: &str = "`kubectl confman --help` lists the options of every command, such as -n, -o and --context.";
+
+/// What the help opens with. Each example is also in `JOBS`.
+const EVERYDAY: [(&str, &str); 9] = [
+    ("status", "See whether all is well, and what waits for you"),
+    ("get payments/rate-limit", "Read a value"),
+    ("history payments/rate-limit", "See who changed it"),
+    ("submit payments/rate-limit 2000 -m sale", "Request a change"),
+    ("validate -f config --base main/config", "Check manifests without a cluster"),
+    ("review REQUEST", "Read a request"),
+    ("approve REQUEST", "Approve it"),
+    ("undo REQUEST -m outage", "Take it back"),
+    ("ui", "Open the web console"),
+];
 
 /// Each job with the examples of its commands. An example begins with the name of its command. It must work
 /// with the sample data unless it needs Kubernetes: `e2e/tests/e2e/first_steps.rs` runs it.
@@ -112,10 +127,25 @@ const JOBS: [(&str, &[&str]); 7] = [
 /// Replaces the flat list of commands, since clap cannot group them.
 pub(super) fn group_by_job(root: Command) -> Command {
     let groups = JOBS.map(|(job, examples)| render_group(&root, job, examples));
+    let overview = format!("{}\n\n{}", render_everyday(), groups.join("\n\n"));
+
+    // Clap lists a global option under each command, unless the command has its own copy.
+    let shared = root.get_arguments().filter(|option| option.is_global_set());
+    let hidden: Vec<Arg> = shared.map(|option| option.clone().hide(true)).collect();
+
     root.help_template(TEMPLATE)
         .override_usage("kubectl confman [OPTIONS] <COMMAND>")
-        .before_help(groups.join("\n\n"))
-        .mut_subcommands(|command| add_examples(command, "").hide(true))
+        .before_help(overview)
+        .mut_subcommands(|command| add_examples(command, "").args(&hidden).hide(true))
+}
+
+fn render_everyday() -> String {
+    let mut text = format!("{BOLD}Everyday use:{BOLD:#}");
+    for (example, purpose) in EVERYDAY {
+        // Writing to a string does not fail.
+        let _ = write!(text, "\n  {purpose:<49}{DIM}kubectl confman {example}{DIM:#}");
+    }
+    text
 }
 
 fn render_group(root: &Command, job: &str, examples: &[&str]) -> String {
@@ -141,7 +171,7 @@ fn render_group(root: &Command, job: &str, examples: &[&str]) -> String {
 /// Ends the help of `command` and of its subcommands with their examples. `parents` are the words before its name.
 fn add_examples(command: Command, parents: &str) -> Command {
     let words = format!("{parents}{} ", command.get_name());
-    let mut text = format!("{BOLD}Examples:{BOLD:#}");
+    let mut text = format!("{SHARED_OPTIONS}\n\n{BOLD}Examples:{BOLD:#}");
     for example in all_examples().filter(|example| format!("{example} ").starts_with(&words)) {
         text.extend(["\n  kubectl confman ", example]);
     }
@@ -152,4 +182,16 @@ fn add_examples(command: Command, parents: &str) -> Command {
 
 pub(super) fn all_examples() -> impl Iterator<Item = &'static str> {
     JOBS.into_iter().flat_map(|(_, examples)| examples.iter().copied())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn everyday_examples_are_among_those_that_tests_run() {
+        for (example, _) in EVERYDAY {
+            assert!(all_examples().any(|tested| tested == example), "{example}");
+        }
+    }
 }
