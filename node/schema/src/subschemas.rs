@@ -313,8 +313,9 @@ impl<'a> SchemaGraph<'a> {
         for (&(index, keyword, reference), target) in self.references.iter().zip(targets) {
             let Some(target) = target else { continue };
             let name = decode_fragment(reference);
-            let is_dynamic = (keyword == "$recursiveRef") == name.is_empty()
-                && dynamic_anchors(self.subschemas[target].json).any(|anchor| anchor == name);
+            // `$recursiveRef` can only refer to an anchor without a name, and `$dynamicRef` to one that has a name.
+            let fits_keyword = (keyword == "$recursiveRef") == name.is_empty();
+            let is_dynamic = fits_keyword && dynamic_anchors(self.subschemas[target].json).any(|anchor| anchor == name);
             // Which of several dynamic anchors applies depends on the validator's path to this subschema.
             let candidates = anchors.get(name.as_str()).filter(|all| is_dynamic && all.len() > 1);
             let (applies, candidates) = candidates

@@ -155,11 +155,12 @@ impl Backups {
             Ok(view) => self.record_newest(view),
             Err(error) => self.record_failure(error),
         }
-        let view = outcome.inspect_err(|_| {
-            if let Err(error) = &cleanup {
-                self.record_prune_failure(error);
-            }
-        })?;
+        if outcome.is_err()
+            && let Err(error) = &cleanup
+        {
+            self.record_prune_failure(error);
+        }
+        let view = outcome?;
 
         tracing::info!(
             name = view.name,

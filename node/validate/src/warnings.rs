@@ -146,9 +146,12 @@ impl Validator {
         may_read: MayRead<'_>,
         verdict: &mut Option<Verdict>,
     ) -> Result<(), ValidationError<V::Error>> {
-        let (Edit::Values(values), true) = (edit, denies_warnings(view, namespace)) else {
+        let Edit::Values(values) = edit else {
             return Ok(());
         };
+        if !denies_warnings(view, namespace) {
+            return Ok(());
+        }
         if self.is_inline {
             return Err(ValidationError::TakesLong);
         }

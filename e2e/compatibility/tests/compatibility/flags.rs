@@ -51,7 +51,9 @@ fn facts(directory: &Path) -> anyhow::Result<BTreeSet<String>> {
 
 /// The plugin lists the options of every command once, in its overview. Returns them as facts about `command`.
 fn shared_options(facts: &BTreeSet<String>, command: &str) -> Vec<String> {
-    let options = facts.iter().filter_map(|fact| fact.strip_prefix(PLUGIN)?.strip_prefix(" -"));
+    let options = facts
+        .iter()
+        .filter_map(|fact| fact.strip_prefix(PLUGIN)?.strip_prefix(" -"));
     let shared = options.filter(|option| !["V", "-version"].contains(option));
     shared.map(|option| format!("{command} -{option}")).collect()
 }

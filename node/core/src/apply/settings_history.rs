@@ -53,18 +53,24 @@ fn diff_of<V: StateView>(view: &V, changes: &[Change], event: &AuditEvent) -> Re
     let (mut namespace, mut cluster) = (old_namespace.as_deref(), old_cluster.as_deref());
     let (mut entry, mut request) = (None, None);
     for change in changes {
-        if let Change::PutNamespace(it) = change {
-            namespace = Some(it.as_ref()).filter(|it| it.path == *path).or(namespace);
-        } else if let Change::DeleteNamespace(it) = change {
-            namespace = namespace.filter(|_| it != path);
+        if let Change::PutNamespace(it) = change
+            && it.path == *path
+        {
+            namespace = Some(it.as_ref());
+        } else if let Change::DeleteNamespace(it) = change
+            && it == path
+        {
+            namespace = None;
         } else if let Change::PutCluster(it) = change {
             cluster = Some(it);
-        } else if let Change::PutEntry(it) = change {
-            entry = Some(it)
-                .filter(|it| event.resource.key.as_ref() == Some(&it.key))
-                .or(entry);
-        } else if let Change::PutRequest(it) = change {
-            request = Some(it.as_ref()).filter(|it| !it.state.is_final()).or(request);
+        } else if let Change::PutEntry(it) = change
+            && event.resource.key.as_ref() == Some(&it.key)
+        {
+            entry = Some(it);
+        } else if let Change::PutRequest(it) = change
+            && !it.state.is_final()
+        {
+            request = Some(it.as_ref());
         }
     }
 

@@ -85,7 +85,9 @@ impl Erasure {
             let in_use = row.descriptions_in_use(usage.view)?;
             texts.retain(|(part, text), _| {
                 let reason = in_use.get(text).filter(|_| part.is_in_settings());
-                erased.kept = reason.cloned().or(erased.kept.take());
+                if reason.is_some() {
+                    erased.kept = reason.cloned();
+                }
                 reason.is_none()
             });
         }

@@ -108,7 +108,10 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                 }
             });
 
-            let page = failed.map_or(page, Err)?;
+            if let Some(error) = failed {
+                return Err(error);
+            }
+            let page = page?;
             let names = with_detail.then(|| request_names::of_events(view, &caller, &page.items));
             Ok((page, names))
         });

@@ -307,7 +307,9 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
                 .map(|last| next_link(query, changed, &last));
             // The tag covers only the selected keys, because clients reload whenever it changes.
             let mut tags: Vec<u8> = items.iter().flat_map(|item| *item.etag.as_bytes()).collect();
-            tags.extend(link.iter().flat_map(|_| changed.to_be_bytes()));
+            if link.is_some() {
+                tags.extend(changed.to_be_bytes());
+            }
             let etag = Digest::of(&tags);
             let body = reply::to_json(&KeyValueList {
                 etag,

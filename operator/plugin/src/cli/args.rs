@@ -102,7 +102,11 @@ mod tests {
         assert!(help("kubectl-confman -h").contains("--kubeconfig"));
         assert!(!help("kubectl-confman rollout abort -h").contains("--kubeconfig"));
 
-        for line in ["-n apps rollout status a", "rollout -n apps status a", "rollout status a -n apps"] {
+        for line in [
+            "-n apps rollout status a",
+            "rollout -n apps status a",
+            "rollout status a -n apps",
+        ] {
             let matches = parser().try_get_matches_from(format!("kubectl-confman {line}").split(' '));
             let args = Args::from_arg_matches(&matches.expect(line)).expect(line);
             assert_eq!(args.options.namespace.as_deref(), Some("apps"), "{line}");

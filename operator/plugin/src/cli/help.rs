@@ -8,7 +8,8 @@ use crate::output::table::{BOLD, DIM};
 
 const TEMPLATE: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}{all-args}{after-help}";
 
-const SHARED_OPTIONS: &str = "`kubectl confman --help` lists the options of every command, such as -n, -o and --context.";
+const SHARED_OPTIONS: &str =
+    "`kubectl confman --help` lists the options of every command, such as -n, -o and --context.";
 
 /// What the help opens with. Each example is also in `JOBS`.
 const EVERYDAY: [(&str, &str); 9] = [
@@ -16,7 +17,10 @@ const EVERYDAY: [(&str, &str); 9] = [
     ("get payments/rate-limit", "Read a value"),
     ("history payments/rate-limit", "See who changed it"),
     ("submit payments/rate-limit 2000 -m sale", "Request a change"),
-    ("validate -f config --base main/config", "Check manifests without a cluster"),
+    (
+        "validate -f config --base main/config",
+        "Check manifests without a cluster",
+    ),
     ("review REQUEST", "Read a request"),
     ("approve REQUEST", "Approve it"),
     ("undo REQUEST -m outage", "Take it back"),

@@ -304,7 +304,10 @@ async fn plan_changes(
         count("deleted"),
         if is_submitted { "" } else { "; nothing was submitted" }
     ));
-    refusal.map_or(Ok(is_submitted.then_some(listed)), Err)
+    match refusal {
+        Some(failure) => Err(failure),
+        None => Ok(is_submitted.then_some(listed)),
+    }
 }
 
 fn keys_to_delete<'v>(

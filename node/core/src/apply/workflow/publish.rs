@@ -58,11 +58,20 @@ pub(crate) fn publish_version<V: StateView>(
     }
 
     let retention = effective_retention(iter_lineage(lineage));
-    let needs_previous = matches!(new.lifetime, Lifetime::ExpiresAfter(_)) || retention.is_some();
-    let previous = needs_previous.then(|| context.view.version(new.namespace, new.key, last));
-    let previous = previous.transpose().map_err(ApplyError::Storage)?.flatten();
-    let returns_to = previous.map(|it| context.view.returns_to(&it)).transpose();
-    let returns_to = returns_to.map_err(ApplyError::Storage)?.flatten().unwrap_or(last);
+    let is_temporary = matches!(new.lifetime, Lifetime::ExpiresAfter(_));
+    let mut returns_to = last;
+    if (is_temporary || retention.is_some())
+        && let Some(previous) = context
+            .view
+            .version(new.namespace, new.key, last)
+            .map_err(ApplyError::Storage)?
+    {
+        returns_to = context
+            .view
+            .returns_to(&previous)
+            .map_err(ApplyError::Storage)?
+            .unwrap_or(last);
+    }
     let (expiry, restores) = match new.lifetime {
         Lifetime::Permanent => (None, None),
         Lifetime::ExpiresAfter(period) => {

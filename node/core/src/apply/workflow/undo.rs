@@ -281,7 +281,8 @@ pub(crate) fn check_undo_effect<V: StateView>(
     }
 
     for view in effect.protected_views(cluster) {
-        if request.undo_deadline(view.workflow().effective_max_undo_window()) <= Some(context.time) {
+        let deadline = request.undo_deadline(view.workflow().effective_max_undo_window());
+        if deadline.is_none_or(|deadline| deadline <= context.time) {
             let name = path_or_placeholder(view, caller);
             reject(stored_text::max_undo_window_passed_in(&name))?;
         }

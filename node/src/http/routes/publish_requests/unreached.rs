@@ -45,7 +45,8 @@ pub(super) fn find(
             let provider = providing_layer(view, &layers, key)?;
             let mut below = layers.iter().filter_map(|layer| respelled.get(layer));
             let is_respelled = below.any(|overridden| overridden.contains_key(key));
-            if source.is_none() || is_respelled || provider.is_some_and(|provider| Some(provider) < source) {
+            let is_shadowed = source.is_none_or(|source| provider.is_some_and(|provider| provider < source));
+            if is_shadowed || is_respelled {
                 keys.push(key.clone());
             }
         }

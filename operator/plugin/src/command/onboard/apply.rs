@@ -113,7 +113,9 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
             progress = Progress::default();
             checks::check_authority(input, &writes)?;
             let advice = input.args.approve.then(|| hand_back_message(input, &plan));
-            may_renew_stamp &= !Box::pin(write_or_advise(connection, &writes, advice.as_deref())).await?;
+            if Box::pin(write_or_advise(connection, &writes, advice.as_deref())).await? {
+                may_renew_stamp = false;
+            }
             has_written = true;
         }
 

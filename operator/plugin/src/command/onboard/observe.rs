@@ -478,7 +478,8 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
     let workflows: Vec<_> = lineage.filter_map(|view| view.settings.governance.workflow).collect();
     let defaults = workflows.iter().filter_map(|it| it.default_undo_window);
     let limits = workflows.iter().filter_map(|it| it.max_undo_window);
-    let window = limits.fold(defaults.fold(MIN_UNDO_WINDOW, Ord::max), Ord::min);
+    let wanted = defaults.fold(MIN_UNDO_WINDOW, Ord::max);
+    let window = limits.fold(wanted, Ord::min);
     let undo_window = (window >= MIN_UNDO_WINDOW).then_some(window);
 
     let deploying_ancestor = find_deploying_ancestor(&listed, &args.path);

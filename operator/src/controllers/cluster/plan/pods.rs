@@ -106,7 +106,7 @@ pub(crate) fn plan_rolling_update(observed: &Observed, members: Option<&Membersh
         (
             members.is_leader(*ordinal),
             members.is_voter(*ordinal),
-            usize::MAX - ordinal,
+            std::cmp::Reverse(*ordinal),
         )
     };
     // If exactly one voter is unhealthy, only that voter may be replaced, since all the others are healthy.

@@ -94,7 +94,8 @@ pub(super) fn plan<'a>(
 
         let mut is_written = false;
         let was_deferred = std::mem::take(&mut stage.deferred);
-        let may_wait = (was_deferred || !has_moved) && !are_earlier_settled && observed.position() < Some(position);
+        let is_unreached = observed.position().is_none_or(|reached| reached < position);
+        let may_wait = (was_deferred || !has_moved) && !are_earlier_settled && is_unreached;
         let hold = present
             .zip(current.as_ref())
             .and_then(|map| holds::find(observed, projection, map, position, &stage));

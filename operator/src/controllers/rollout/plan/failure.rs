@@ -64,8 +64,13 @@ pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: He
 
 /// Whether `member` was down on the last good values, and serves only from pods that have the changes.
 fn is_cured(member: &Member<'_>) -> bool {
-    let serving = member.pods().iter().filter(|pod| pod.state == PodState::Ready);
-    member.status.was_down && serving.map(|pod| member.evidence(pod) != Evidence::Lacks).min() == Some(true)
+    let mut serving = member
+        .pods()
+        .iter()
+        .filter(|pod| pod.state == PodState::Ready)
+        .peekable();
+    let is_serving = serving.peek().is_some();
+    member.status.was_down && is_serving && serving.all(|pod| member.evidence(pod) != Evidence::Lacks)
 }
 
 /// Whether watched applications still have a change that has failed, since a watch withholds nothing.
@@ -164,16 +169,20 @@ fn are_only_canaries_failing(pass: &Pass<'_>, failure: &HealthFailure) -> bool {
                 .any(|check| check.breaches > 0 && check.query == rule.query)
         });
     }
-    let are_others_troubled = |member: &Member<'_>| {
-        let others = member
+
+    // The pods without the change are the control group: there must be some, and all of them healthy.
+    let mut others = Vec::new();
+    for member in &pass.members {
+        let without_change = member
             .pods()
             .iter()
-            .filter(|pod| member.evidence(pod) == Evidence::Lacks && !pod.is_in(&pass.own.excluded));
-        others
-            .map(|pod| baseline::is_troubled(pod, &pass.own, pass.facts.now))
-            .max()
-    };
-    !pass.own.began_in_outage && pass.members.iter().filter_map(are_others_troubled).max() == Some(false)
+            .filter(|pod| member.evidence(pod) == Evidence::Lacks);
+        others.extend(without_change.filter(|pod| !pod.is_in(&pass.own.excluded)));
+    }
+    let is_any_troubled = others
+        .iter()
+        .any(|pod| baseline::is_troubled(pod, &pass.own, pass.facts.now));
+    !pass.own.began_in_outage && !others.is_empty() && !is_any_troubled
 }
 
 /// Records that `suspects` have failed, and which of them to undo.

@@ -342,7 +342,9 @@ fn count_interruption(
         // If all soaking pods were replaced, as by a drain, the new ones have proved nothing yet, so restart the soak.
         let has_soaked =
             |pod: &&Pod| pod.state == PodState::Ready && soak_timestamps.is_some_and(|(at, _)| pod.created_at <= at);
-        status.ready_pods.take_if(|_| !pods.iter().any(has_soaked));
+        if !pods.iter().any(has_soaked) {
+            status.ready_pods = None;
+        }
         return None;
     };
 

@@ -46,7 +46,8 @@ pub(super) fn find(
 
 /// Whether ordinary changes must stay queued. They would pass untested, and reach no pod.
 pub(super) fn blocks_queue(holds: impl Iterator<Item = Hold>) -> bool {
-    holds.map(|hold| hold.is_ending).max() == Some(false)
+    let mut holds = holds.peekable();
+    holds.peek().is_some() && holds.all(|hold| !hold.is_ending)
 }
 
 /// Returns why `projection` is not written yet. If pods run without its `ConfigMap`, nothing waits for that, and its

@@ -379,8 +379,9 @@ impl<'a> Pass<'a> {
             .next_back()
             .and_then(|newest| observed.published_at(newest));
         let since = parse_time(self.progress.healthy_since.as_ref());
+        let watched_since = published_at.filter(|_| observed.is_watch());
         self.progress.healthy_since = since
-            .and(since.max(published_at.filter(|_| observed.is_watch())))
+            .map(|since| since.max(watched_since.unwrap_or(since)))
             .map(|at| at.to_string());
 
         let is_over = signal.advance_timer(

@@ -202,7 +202,8 @@ impl Pass<'_> {
         if (is_new_attempt || self.own.stage != before.stage) && !is_continuous {
             self.progress.healthy_since = None;
             self.progress.checks.clear();
-            let started_at = since.and(since.max(parse_time(self.own.failed_at.as_ref())));
+            let failed_at = parse_time(self.own.failed_at.as_ref());
+            let started_at = since.map(|since| since.max(failed_at.unwrap_or(since)));
             self.progress.started_at = started_at.map(|at| at.to_string());
             self.own.fetching_since = None;
             for member in &mut self.members {

@@ -52,8 +52,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DismissApp
     let (mut has_approved, mut is_changed) = (is_exempt_author, is_exempt_author);
     for step in &mut request.steps {
         if step.kind == StepKind::Approved && resolve_step_authors(identity, step).contains(&person) {
-            (has_approved, is_changed) = (true, is_changed || step.dismissed_at.is_none());
-            step.dismissed_at.get_or_insert(context.time);
+            has_approved = true;
+            if step.dismissed_at.is_none() {
+                step.dismissed_at = Some(context.time);
+                is_changed = true;
+            }
         }
     }
     if !has_approved {

@@ -143,14 +143,15 @@ impl Restarts<'_> {
 
         if self.values.source == Source::Copies {
             let waited = parse_time(status.tried_at.as_ref()).map(|at| self.now.duration_since(at));
-            let delay = RETRY_DELAY * (1 << (status.tries - 1).clamp(0, 5));
+            let doublings = (status.tries - 1).clamp(0, 5);
+            let delay = RETRY_DELAY * (1 << doublings);
             // Each try can cost a single replica some downtime, and with a surge it restarts all pods.
             if status.tries >= MAX_TRIES && (self.workload.replicas() == 1 || self.should_surge()) {
                 return Some(Shortfall::Blocked(format!(
                     "{ADMISSION_MISSED}. Delete a pod to try again"
                 )));
             }
-            let must_wait = status.tries > 0 && !is_urgent && waited < Some(delay);
+            let must_wait = status.tries > 0 && !is_urgent && waited.is_none_or(|waited| waited < delay);
             return must_wait
                 .then(|| Shortfall::Blocked(format!("{ADMISSION_MISSED}. The stage tries again by itself")));
         }
