@@ -90,7 +90,10 @@ pub(super) fn regex_steps_per_char(pattern: &str) -> u64 {
                 1
             }
             '\\' => {
-                rest.next();
+                // The digits of `\x{2028}` name a character, and are no count.
+                if matches!(rest.next(), Some('x' | 'u')) && rest.as_str().starts_with('{') {
+                    rest.find(|character| *character == '}');
+                }
                 1
             }
             _ => 1,
@@ -122,6 +125,7 @@ mod tests {
             ("((a{10}){10}|b{3,}){10}", 1040),
             ("a{,5}a{2,7}", 5 + 7),
             ("{a{x}", 5),
+            (r"\x{1000}\u{2028}{3}", 4),
             ("a)", 2),
             ("((a", 1),
             (&"(a{1000}){1000}".repeat(2), 2_000_000),

@@ -200,31 +200,35 @@ fn is_indispensable(copy: &str, pods: &[Pod]) -> bool {
 fn serves_alone(pod: &Pod, pods: &[Pod]) -> bool {
     let serving = pods
         .iter()
-        .filter(|other| owner_uid(other) == owner_uid(pod) && is_serving(other));
+        .filter(|other| controller_uid(other) == controller_uid(pod) && is_serving(other));
     is_serving(pod) && serving.count() == 1
 }
 
-/// Nothing would replace a pod without an owner, so it does not count.
+/// Nothing would replace a pod without a controller, so it does not count.
 fn is_canary(pod: &Pod, copies: &BTreeSet<String>) -> bool {
-    owner_uid(pod).is_some()
+    controller_uid(pod).is_some()
         && pod.metadata.deletion_timestamp.is_none()
         && config_maps_of(pod).any(|name| copies.contains(&name))
 }
 
 /// A stage can have most pods of a workload, so those that serve go one at a time, while all the others are ready.
 fn next_to_evict<'a>(canaries: &[&'a Pod], pods: &'a [Pod]) -> Vec<&'a Pod> {
-    let mut disrupted: BTreeSet<_> = pods.iter().filter(|pod| !is_serving(pod)).map(owner_uid).collect();
+    let mut disrupted: BTreeSet<_> = pods.iter().filter(|pod| !is_serving(pod)).map(controller_uid).collect();
     let mut next = Vec::new();
     for &pod in canaries {
-        if !is_serving(pod) || (!serves_alone(pod, pods) && disrupted.insert(owner_uid(pod))) {
+        if !is_serving(pod) || (!serves_alone(pod, pods) && disrupted.insert(controller_uid(pod))) {
             next.push(pod);
         }
     }
     next
 }
 
-fn owner_uid(pod: &Pod) -> Option<&str> {
-    pod.owner_references().first().map(|owner| owner.uid.as_str())
+fn controller_uid(pod: &Pod) -> Option<&str> {
+    let controller = pod
+        .owner_references()
+        .iter()
+        .find(|owner| owner.controller == Some(true));
+    controller.map(|owner| owner.uid.as_str())
 }
 
 fn is_serving(pod: &Pod) -> bool {
@@ -240,7 +244,8 @@ mod tests {
     const COPY: &str = "web-canary-0123456789ab";
 
     fn pod(name: &str, config_map: &str, ready: &str) -> Pod {
-        let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "u"});
+        let owner =
+            json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "u", "controller": true});
         let pod = json!({"metadata": {"name": name, "ownerReferences": [owner]},
             "spec": {"containers": [{"name": "a", "envFrom": [{"configMapRef": {"name": config_map}}]}]},
             "status": {"conditions": [{"type": "Ready", "status": ready}]}});
@@ -267,6 +272,13 @@ mod tests {
             ]),
             ["c"]
         );
+    }
+
+    #[test]
+    fn owner_that_is_no_controller_would_not_replace_a_pod() {
+        let mut canary = pod("a", COPY, "False");
+        canary.owner_references_mut()[0].controller = None;
+        assert!(evicted(&[canary]).is_empty());
     }
 
     #[test]

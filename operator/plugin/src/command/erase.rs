@@ -108,15 +108,20 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
     let opened = opened.map_err(|error| nodes.to_failure("request the erasure", &error))?;
     let id = opened.request_id.as_ref().map_or("", RequestId::as_str);
 
-    let status = match http_api::get_request(&nodes, id).await {
-        Ok(request) if request.required_approvals == 0 => {
-            let report = Box::pin(follow_unreviewed(&nodes, &request, &plan, args.wait)).await?;
-            return options.output.print(&opened, || report);
-        }
-        Ok(request) => status_message(&request),
-        Err(_) => format!("{id}: requested"),
-    };
+    // Without review the erasure has begun already, so nothing can be said until the request is read.
+    let request = http_api::get_request(&nodes, id).await.map_err(|failure| {
+        let message = format!(
+            "the erasure {id} is requested, and may be under way. {}",
+            failure.message
+        );
+        failure.kind.with_message(message)
+    })?;
+    if request.required_approvals == 0 {
+        let report = Box::pin(follow_unreviewed(&nodes, &request, &plan, args.wait)).await?;
+        return options.output.print(&opened, || report);
+    }
 
+    let status = status_message(&request);
     let prefix = prefix_for_second_admin(options, &nodes);
     options.output.print(&opened, || {
         sanitize(&format!(

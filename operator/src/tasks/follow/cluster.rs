@@ -340,7 +340,8 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
     let subject = match &change.key {
         Some(key) => format!("a change of {key}"),
         None if is_verification => "a change set".to_owned(),
-        None => "a change of governance".to_owned(),
+        // The stream does not tell a change set from a change of governance.
+        None => "a change".to_owned(),
     };
 
     Some(EventSpec {
@@ -383,6 +384,15 @@ mod tests {
             values: false,
             from: from.map(str::to_owned),
         })
+    }
+
+    #[test]
+    fn change_set_is_not_called_a_change_of_governance() {
+        let change = json!({"action": AuditAction::RequestSubmitted, "namespace": "/shop", "actor": "user:ada",
+            "time": "2027-01-01T00:00:00.000Z", "request": {"id": "pr-1", "state": "PendingReview"}});
+        let change: ChangeView = serde_json::from_str(&change.to_string()).expect("a change");
+        let event = event_for_change(&change).expect("an Event");
+        assert_eq!(event.note, "user:ada asked for a change (publish request pr-1)");
     }
 
     #[tokio::test]
