@@ -13,7 +13,7 @@ use crate::review_rules::PullRequestStatus;
 use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::summary::StatusSummary;
-use crate::terms::{Terms, with_terms};
+use crate::terms::{PublishingOptions, with_terms};
 use crate::validation::byte_limit;
 
 with_terms! {

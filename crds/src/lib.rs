@@ -94,7 +94,7 @@ pub use rollout_status::{
     UntestedUndo, WatchProgress, WorkloadStatus,
 };
 pub use summary::StatusSummary;
-pub use terms::Terms;
+pub use terms::PublishingOptions;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;
 pub use webhook::{Webhook, WebhookEvent, WebhookFormat, WebhookSecretRef};

@@ -3,7 +3,7 @@
 
 /// The undo and scheduling options of a request, as written in a manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Terms {
+pub struct PublishingOptions {
     /// How long after publishing the change can be undone, such as `1h`.
     pub undo_window: Option<String>,
     /// Whether a failed rollout or watch undoes the change.
@@ -20,7 +20,7 @@ pub struct Terms {
     pub available_for: Option<String>,
 }
 
-/// Declares a struct with a field for each term, and accessors that get and set the fields as one [`Terms`].
+/// Declares a struct with a field for each term, and accessors that get and set the fields as one [`PublishingOptions`].
 ///
 /// The leading `request:`, `config_set:` or `edit:` selects the field descriptions and schema constraints. An `edit`
 /// has no constraints, because admission writes its terms. Fields in `after_terms` are serialized after the terms.
@@ -100,8 +100,8 @@ macro_rules! with_terms {
 
         impl $name {
             /// Returns the undo and scheduling options.
-            pub fn terms(&self) -> Terms {
-                Terms {
+            pub fn terms(&self) -> PublishingOptions {
+                PublishingOptions {
                     undo_window: self.undo_window.clone(),
                     auto_undo: self.auto_undo,
                     publish_at: self.publish_at.clone(),
@@ -114,8 +114,8 @@ macro_rules! with_terms {
 
             /// Replaces the undo and scheduling options.
             #[must_use]
-            pub fn with_terms(self, terms: Terms) -> Self {
-                let Terms { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = terms;
+            pub fn with_terms(self, terms: PublishingOptions) -> Self {
+                let PublishingOptions { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = terms;
                 Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, ..self }
             }
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
-use confman_core::publish_request::{Operation, RequestedChange, Terms};
+use confman_core::publish_request::{Operation, PublishingOptions, RequestedChange};
 use confman_core::value::{ConfigValue, ValueType};
 use garde::Validate;
 use serde::{Deserialize, Serialize};

@@ -60,7 +60,7 @@ pub(crate) mod openapi {
     pub use crate::openapi::render_document as document;
 }
 pub(crate) mod publish_request {
-    pub use crate::publish_request::KeyChangeContent as Content;
+    pub use crate::publish_request::{KeyChangeContent as Content, PublishingOptions as Terms};
 }
 pub(crate) mod watch {
     pub use crate::watch::{

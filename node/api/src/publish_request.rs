@@ -36,7 +36,8 @@ pub use confman_core::warning::Warning as WarningSchema;
 // Re-exported for admission and clients: the content that stamps and approvals are bound to.
 pub use crate::compat::publish_request::*;
 pub use confman_core::publish_request::{
-    GovernanceChange, KeyChange, KeyChangeContent, Requirements, Terms, change_set_digest, content_digest, spec_digest,
+    GovernanceChange, KeyChange, KeyChangeContent, PublishingOptions, Requirements, change_set_digest, content_digest,
+    spec_digest,
 };
 
 with_terms! {

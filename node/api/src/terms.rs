@@ -4,7 +4,7 @@
 //! The terms are top-level members in JSON and public fields in Rust. With `#[serde(flatten)]` they would no longer be
 //! direct fields, and `deny_unknown_fields` would not work.
 
-/// Declares a struct with a field for each term, and accessors that get and set the fields as one `Terms`.
+/// Declares a struct with a field for each term, and accessors that get and set the fields as one `PublishingOptions`.
 ///
 /// The leading `body:` (a request) or `view:` (a response) selects the field descriptions. Fields in `after_terms` are
 /// serialized after the terms.
@@ -65,15 +65,15 @@ macro_rules! with_terms {
 
         impl $name {
             /// Returns the undo and scheduling options.
-            pub fn terms(&self) -> Terms {
+            pub fn terms(&self) -> PublishingOptions {
                 let Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, .. } = *self;
-                Terms { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for }
+                PublishingOptions { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for }
             }
 
             /// Replaces the undo and scheduling options.
             #[must_use]
-            pub fn with_terms(self, terms: Terms) -> Self {
-                let Terms { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = terms;
+            pub fn with_terms(self, terms: PublishingOptions) -> Self {
+                let PublishingOptions { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = terms;
                 Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, ..self }
             }
         }

@@ -15,7 +15,7 @@ use crate::digest::Digest;
 use crate::entry::VersionHead;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::principal::Principal;
-use crate::publish_request::{Operation, PullRequestRecord, RequestState, Terms};
+use crate::publish_request::{Operation, PublishingOptions, PullRequestRecord, RequestState};
 
 pub use self::chain::{ChainError, VerifiedChain, verify};
 pub use self::detail::AuditDetail;
@@ -219,9 +219,9 @@ pub struct AuditWorkflow {
     pub set_position: Option<u32>,
     /// The request's `undoWindow`, `autoUndo` and `publishAt`.
     // An input of `digest`.
-    #[serde(default, skip_serializing_if = "Terms::is_empty")]
+    #[serde(default, skip_serializing_if = "PublishingOptions::is_empty")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Object>))]
-    pub terms: Terms,
+    pub terms: PublishingOptions,
     /// In a `request.approved` event by `user:system:confman-node`: one verified pull request behind the request. The
     /// pull requests of one log entry replace those of earlier entries.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -13,7 +13,7 @@ use crate::namespace::{ConfigNamespace, is_authorized};
 use crate::outcome::Rejection;
 use crate::proposal::Command;
 use crate::publish_request::{PublishRequest, RequestSpec};
-use crate::rollout::{HeldChange, Rollout};
+use crate::rollout::{Rollout, WithheldChange};
 use crate::snapshot::{Snapshot, descendant_namespaces, iter_ancestry};
 use crate::unsettled::History;
 use crate::value::ConfigValue;
@@ -193,7 +193,7 @@ fn replaces_failure<'a, V: Snapshot>(
         .filter_map(ConfigNamespace::rollout_or_watch)
         .flat_map(Rollout::entries)
         .filter(|change| change.has_failed() && change.namespace == *path)
-        .flat_map(HeldChange::keys)
+        .flat_map(WithheldChange::keys)
         .collect();
     let mut history = History::new(view);
     for (key, value) in values {

@@ -16,13 +16,17 @@ pub(crate) mod apply {
 pub(crate) mod config_set {
     use crate::config_set::EditError;
     use crate::ids::Timestamp;
-    use crate::publish_request::Terms;
+    use crate::publish_request::PublishingOptions;
 
-    pub fn expired_schedule(_stored: Terms, new: Terms, now: Timestamp) -> Option<Timestamp> {
+    pub fn expired_schedule(_stored: PublishingOptions, new: PublishingOptions, now: Timestamp) -> Option<Timestamp> {
         new.past_schedule(now)
     }
 
-    pub fn request_terms(_stored: Option<Terms>, new: Terms, now: Timestamp) -> Result<Terms, EditError> {
+    pub fn request_terms(
+        _stored: Option<PublishingOptions>,
+        new: PublishingOptions,
+        now: Timestamp,
+    ) -> Result<PublishingOptions, EditError> {
         Ok(new.without_past_schedule(now))
     }
 }
@@ -39,13 +43,21 @@ pub(crate) mod effective {
     pub use crate::effective::resolve_key as seen;
 }
 pub(crate) mod namespace {
-    pub use crate::namespace::{inheritance_chain as inherited, is_authorized as may, iter_lineage as each};
+    pub use crate::namespace::{
+        UsedPullRequests as Ledger, inheritance_chain as inherited, is_authorized as may, iter_lineage as each,
+    };
 }
 pub(crate) mod outcome {
     pub use crate::apply::Transition as Applied;
 }
 pub(crate) mod publish_request {
-    pub use crate::publish_request::{KeyChangeContent as Content, UndoRecord as Undone};
+    pub use crate::publish_request::{KeyChangeContent as Content, PublishingOptions as Terms, UndoRecord as Undone};
+}
+pub(crate) mod rollout {
+    pub use crate::rollout::WithheldChange as HeldChange;
+}
+pub(crate) mod safeguards {
+    pub use crate::safeguards::RolloutSettings as Safeguards;
 }
 pub(crate) mod schema_text {
     pub use crate::schema_text::{
@@ -154,7 +166,7 @@ mod methods {
     use crate::principal::{Actor, Principal};
     use crate::proposal::{Command, InitialiseCluster, RetireStampKey};
     use crate::publish_request::{
-        GovernanceChange, KeyChange, PublishRequest, RequestSpec, RequestedChange, Step, Terms,
+        GovernanceChange, KeyChange, PublishRequest, PublishingOptions, RequestSpec, RequestedChange, Step,
     };
     use crate::schema::KeyRules;
     use crate::value::{ConfigValue, ValueError};
@@ -420,7 +432,7 @@ mod methods {
             self.actor_and_login()
         }
     }
-    impl Terms {
+    impl PublishingOptions {
         pub fn bind(self, content: Digest) -> Digest {
             self.bind_to_digest(content)
         }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::compat::config_set::*;
 use crate::ids::{ConfigKey, Timestamp};
-use crate::publish_request::{RequestSpec, Terms};
+use crate::publish_request::{PublishingOptions, RequestSpec};
 use crate::setting_name::{to_shown, to_stored};
 use crate::text::truncate;
 use crate::value::ConfigValue;
@@ -27,7 +27,7 @@ pub type ReplacedValues = BTreeMap<String, BTreeMap<String, String>>;
 /// A `ConfigSet` that is being written.
 pub struct NewConfigSet<'a> {
     pub values: KeyValues,
-    pub terms: Terms,
+    pub terms: PublishingOptions,
     pub prune: bool,
     pub reason: Option<&'a str>,
     pub on_behalf_of: &'a [String],
@@ -39,7 +39,7 @@ pub struct NewConfigSet<'a> {
 pub struct StoredConfigSet<'a> {
     pub name: &'a str,
     pub values: Option<KeyValues>,
-    pub terms: Option<Terms>,
+    pub terms: Option<PublishingOptions>,
     pub prune: bool,
     pub resubmit: Option<&'a str>,
     pub last_edit: Option<StoredEdit<'a>>,
@@ -54,7 +54,7 @@ pub struct StoredEdit<'a> {
     pub replaced: &'a ReplacedValues,
     pub deletes: &'a [String],
     /// The edit's terms, or `None` if they are invalid.
-    pub terms: Option<Terms>,
+    pub terms: Option<PublishingOptions>,
 }
 
 /// What the operator last reported about a `ConfigSet`.
@@ -90,7 +90,7 @@ pub struct NewEdit {
     /// The authors besides the user who writes the edit. Like that user, they cannot approve it.
     pub contributors: Vec<String>,
     pub replaced: ReplacedValues,
-    pub terms: Terms,
+    pub terms: PublishingOptions,
 }
 
 #[derive(Clone, Copy, Debug)]

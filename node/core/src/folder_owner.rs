@@ -11,7 +11,7 @@ use std::sync::Arc;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::outcome::Rejection;
-use crate::rollout::{HeldChange, governing_rollout};
+use crate::rollout::{WithheldChange, governing_rollout};
 use crate::setting_name::{FOLDER_SEPARATOR, parse_folder, to_stored};
 use crate::snapshot::NamespaceMap;
 use crate::state::StateView;
@@ -183,7 +183,7 @@ fn withheld_deletions<V: StateView>(view: &V, holder: &NamespacePath) -> Result<
     };
     let withheld = Withheld::by(lineage.iter().filter(|namespace| namespace.path == owner.path));
     let own = rollout.entries().filter(|change| change.namespace == *holder);
-    let keys: BTreeSet<_> = own.flat_map(HeldChange::keys).collect();
+    let keys: BTreeSet<_> = own.flat_map(WithheldChange::keys).collect();
     let mut history = History::new(view);
     for key in keys {
         if let Some(deletion) = history.unsettled_deletion(holder, key, &withheld)?
@@ -197,7 +197,7 @@ fn withheld_deletions<V: StateView>(view: &V, holder: &NamespacePath) -> Result<
 
 /// Refuses to retry a failed handover after its namespace has written into the folder again. It would keep the folder, and
 /// readers would lose the other keys.
-pub fn refuse_partial_handover<V: StateView>(view: &V, failed: &HeldChange) -> Result<Option<Rejection>, V::Error> {
+pub fn refuse_partial_handover<V: StateView>(view: &V, failed: &WithheldChange) -> Result<Option<Rejection>, V::Error> {
     let holder = &failed.namespace;
     for Overlap { folder, .. } in find_overlaps(view, holder, failed.keys())? {
         let deletions = folder.withheld_deletions(view, holder)?;

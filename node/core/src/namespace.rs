@@ -26,7 +26,7 @@ use crate::identity::{Forge, Identity};
 use crate::ids::{NamespacePath, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::review_rules::{PullRequestSource, ReviewRules};
-use crate::safeguards::{SAFEGUARDS_LABEL, Safeguards, SafeguardsCache};
+use crate::safeguards::{RolloutSettings, SAFEGUARDS_LABEL, SafeguardsCache};
 use crate::webhook::{WebhookEvent, WebhookTarget};
 
 pub use self::document::SettingsDocument;
@@ -41,8 +41,8 @@ pub use self::lineage::{
 };
 pub use self::workflow::{Channel, Channels, OmittedFields, PublishMode, RollbackMode, WarningMode, Workflow};
 pub use crate::compat::namespace::*;
-pub use ledger::Ledger;
 pub(crate) use ledger::RejectedValue;
+pub use ledger::UsedPullRequests;
 
 /// The label that holds the total soak time of a namespace's longest rollout. The operator sets it, and nodes reject a
 /// request with `autoUndo` whose undo window is not longer than that.
@@ -273,13 +273,13 @@ impl NamespaceSettings {
     }
 
     /// The rules of the namespace's rollouts and watch.
-    pub fn safeguards(&self) -> Safeguards {
+    pub fn safeguards(&self) -> RolloutSettings {
         let label = self.labels.get(SAFEGUARDS_LABEL);
         label.map(|text| self.safeguards_cache.get(text)).unwrap_or_default()
     }
 
     /// Replaces the rules of the namespace's rollouts and watch.
-    pub fn set_safeguards(&mut self, safeguards: &Safeguards) {
+    pub fn set_safeguards(&mut self, safeguards: &RolloutSettings) {
         if safeguards.is_empty() {
             self.labels.remove(SAFEGUARDS_LABEL);
         } else {
@@ -341,7 +341,7 @@ pub struct ConfigNamespace {
     pub pull_requests_merged_after: Option<Timestamp>,
     /// This is not serialized with the namespace, because released operators would reject it.
     #[serde(skip)]
-    pub pull_request_ledger: Option<Arc<Ledger>>,
+    pub pull_request_ledger: Option<Arc<UsedPullRequests>>,
     /// The progress of the namespace's rollout. It is not a setting, and released operators would reject it.
     #[serde(skip)]
     pub rollout: Option<Arc<Rollout>>,
@@ -413,11 +413,11 @@ impl ConfigNamespace {
         viewers.is_some_and(|viewers| viewers.contains(&Principal::operator()))
     }
 
-    pub(crate) fn ledger(&self) -> Ledger {
+    pub(crate) fn ledger(&self) -> UsedPullRequests {
         self.pull_request_ledger.as_deref().cloned().unwrap_or_default()
     }
 
-    pub(crate) fn with_ledger(&self, ledger: Ledger) -> Self {
+    pub(crate) fn with_ledger(&self, ledger: UsedPullRequests) -> Self {
         Self {
             pull_request_ledger: Some(Arc::new(ledger)),
             ..self.clone()
@@ -448,7 +448,7 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
         governance.schema = None;
     }
     Digest::of_canonical(&GovernanceDigestInput {
-        safeguards: Some(settings.safeguards()).filter(Safeguards::is_bound_by_stamp),
+        safeguards: Some(settings.safeguards()).filter(RolloutSettings::is_bound_by_stamp),
         governance,
         inline_schema,
         webhooks: &settings.webhooks,
@@ -466,7 +466,7 @@ struct GovernanceDigestInput<'a> {
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     webhooks: &'a [WebhookTarget],
     #[serde(skip_serializing_if = "Option::is_none")]
-    safeguards: Option<Safeguards>,
+    safeguards: Option<RolloutSettings>,
     #[serde(skip_serializing_if = "Option::is_none")]
     deploys: Option<&'a str>,
 }

@@ -29,7 +29,7 @@ pub use governance::{ClusterChange, GovernanceChange, SettingsChange, SettingsSc
 pub use inheritance::Inheritance;
 pub use requirements::{RequiredRule, Requirements};
 pub use temporary::{StandbyProblem, TemporaryState};
-pub use terms::Terms;
+pub use terms::PublishingOptions;
 pub use undo::UndoRecord;
 
 /// The requested changes: the canonical spec of a `PublishRequest` object without `requestedBy`.
@@ -67,8 +67,8 @@ pub struct RequestSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub more: Vec<KeyChange>,
     /// The terms as requested, before defaults are applied.
-    #[serde(default, skip_serializing_if = "Terms::is_empty")]
-    pub terms: Terms,
+    #[serde(default, skip_serializing_if = "PublishingOptions::is_empty")]
+    pub terms: PublishingOptions,
     /// The content revision that the namespace must still have at submission and at publication. A namespace restore
     /// sets it, because a restore also depends on the keys that it does not list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -291,8 +291,8 @@ pub struct PublishRequest {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key_states: Vec<KeyState>,
     /// The terms that reviewers approve: those of the spec, with the namespace's default undo window.
-    #[serde(default, skip_serializing_if = "Terms::is_empty")]
-    pub terms: Terms,
+    #[serde(default, skip_serializing_if = "PublishingOptions::is_empty")]
+    pub terms: PublishingOptions,
     /// True if the request is approved and waits only for a [`crate::hold::Hold`]. The leader publishes it when the
     /// hold ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

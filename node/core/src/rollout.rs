@@ -21,12 +21,13 @@ pub use self::batch::{Batch, Choice, waits_for_ancestor};
 pub use self::held_values::HeldValues;
 pub(crate) use self::skipped::{skipped_row, untested_row};
 pub use self::skipped::{was_skipped, was_untested};
+pub use crate::compat::rollout::*;
 use crate::ids::{NamespacePath, RequestId, Timestamp};
 pub use crate::namespace::rollout_record::{
-    Attempt, BaseVersions, HeldChange, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind,
+    Attempt, BaseVersions, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind, WithheldChange,
 };
 use crate::namespace::{ConfigNamespace, inheritance_chain};
-use crate::publish_request::Terms;
+use crate::publish_request::PublishingOptions;
 use crate::safeguards::{DEFAULT_SOAK, ReaderRules, RolloutPlan, RolloutScope, SAFEGUARDS_LABEL};
 
 /// The namespace label that lists the formats of the projections with inherited values.
@@ -98,7 +99,7 @@ impl Attempt {
     /// operator can tell, because there is health to observe.
     pub fn planned_end(&self, plan: &RolloutPlan) -> Option<Timestamp> {
         if self.is_urgent && self.stage.is_some() {
-            return Some(Terms::URGENT_SOAK.end_from(self.since));
+            return Some(PublishingOptions::URGENT_SOAK.end_from(self.since));
         }
         let position = plan.position(self.stage.as_deref())?;
         let period = match plan.reader_stage(position) {

@@ -18,6 +18,7 @@ pub use self::plan::{PlannedStage, RolloutPlan, RolloutScope};
 pub use self::readers::{PodCount, ReaderRules, ReaderStageRules};
 pub use self::validate::InvalidSafeguards;
 pub(crate) use self::validate::{UncheckedSafeguards, validate_label};
+pub use crate::compat::safeguards::*;
 use crate::ids::Period;
 use crate::loosening::Loosening;
 use crate::stored_text::{self, StoredText};
@@ -39,7 +40,7 @@ pub const DEFAULT_BAKE: Period = Period::from_secs(600);
 /// with other defaults does not change the label.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Safeguards {
+pub struct RolloutSettings {
     /// The staged rollouts, keyed by the projection's `configMapName`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub rollouts: BTreeMap<String, RolloutRules>,
@@ -162,7 +163,7 @@ impl Threshold {
     }
 }
 
-impl Safeguards {
+impl RolloutSettings {
     pub(crate) fn parse(text: &str) -> serde_json::Result<Self> {
         serde_json::from_str(text)
     }
@@ -350,7 +351,8 @@ mod tests {
     fn loosenings(edit: impl FnOnce(&mut Value)) -> String {
         let mut after = example();
         edit(&mut after);
-        let [before, after] = [example(), after].map(|json| Safeguards::parse(&json.to_string()).expect("safeguards"));
+        let [before, after] =
+            [example(), after].map(|json| RolloutSettings::parse(&json.to_string()).expect("safeguards"));
         Loosening::summarize(&before.find_loosenings(&after)).into()
     }
 
@@ -440,7 +442,7 @@ mod tests {
         let with = |soak: Value| {
             let mut json = example();
             json["rollouts"]["shop"]["stages"][0]["soak"] = soak;
-            Safeguards::parse(&json.to_string()).expect("safeguards")
+            RolloutSettings::parse(&json.to_string()).expect("safeguards")
         };
         let weakened =
             |soak: &str| Loosening::summarize(&with(Value::Null).find_loosenings(&with(json!(soak)))).to_string();

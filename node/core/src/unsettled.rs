@@ -27,13 +27,13 @@ use crate::namespace::ConfigNamespace;
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::request_names::{ById, RequestNames};
-use crate::rollout::HeldChange;
+use crate::rollout::WithheldChange;
 use crate::state::StateView;
 
 /// An unsettled change. It displays as its name, its state and the command that settles it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unsettled {
-    pub change: HeldChange,
+    pub change: WithheldChange,
     pub cause: Cause,
 }
 
@@ -51,12 +51,12 @@ impl Unsettled {
     pub fn temporary(request: &PublishRequest) -> Option<Self> {
         let end = request.expires_at().filter(|_| request.awaits_expiry())?;
         Some(Self {
-            change: HeldChange::for_request(request)?,
+            change: WithheldChange::for_request(request)?,
             cause: Cause::Temporary(end),
         })
     }
 
-    pub fn in_rollout(path: &NamespacePath, change: &HeldChange) -> Self {
+    pub fn in_rollout(path: &NamespacePath, change: &WithheldChange) -> Self {
         Self {
             change: change.clone(),
             cause: Cause::Rollout(path.clone()),

@@ -13,7 +13,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::inheritance_chain;
 use confman_core::principal::PrincipalKind;
-use confman_core::rollout::{Attempt, HeldChange, HeldValues, Rollout};
+use confman_core::rollout::{Attempt, HeldValues, Rollout, WithheldChange};
 use confman_store::{ReadError, SnapshotView, StateReader};
 use http::{HeaderValue, Response};
 
@@ -183,7 +183,7 @@ impl Served {
         let found = ancestors.find_map(|owner| {
             let rollout = owner.active_rollout().filter(|found| found.scope.has_readers())?;
             let attempt = rollout.attempt.as_ref();
-            let is_kept = |change: &&HeldChange| {
+            let is_kept = |change: &&WithheldChange| {
                 change
                     .kept_by
                     .as_ref()
@@ -267,7 +267,7 @@ impl Served {
         Ok(rollout.map(|rollout| rollout.held_values(|change| self.includes(&rollout, change))))
     }
 
-    fn includes(&self, rollout: &Rollout, change: &HeldChange) -> bool {
+    fn includes(&self, rollout: &Rollout, change: &WithheldChange) -> bool {
         let is_selected = rollout
             .attempt
             .as_ref()

@@ -9,7 +9,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, grants_new_right};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::Command;
-use confman_core::rollout::HeldChange;
+use confman_core::rollout::WithheldChange;
 use confman_core::schema::{MAX_VIOLATIONS, Violation};
 use confman_core::snapshot::{Snapshot, inheritance_layers, lineage};
 use confman_core::unsettled::combinations;
@@ -75,7 +75,7 @@ impl Validator {
             && changes
                 .iter()
                 .copied()
-                .flat_map(HeldChange::keys)
+                .flat_map(WithheldChange::keys)
                 .all(|key| keys.insert(key))
             && served.added_violations(schema_set, &layers, &[], &changes)?.is_empty()
         {
@@ -87,7 +87,7 @@ impl Validator {
             let mut found = served.added_violations(schema_set, &layers, &[], &ended)?;
             self.mask_violations(view, &layers, schema_set, &mut found)?;
             found.retain(|violation| seen.insert(violation.clone()));
-            let names: Vec<_> = ended.into_iter().map(HeldChange::id).collect();
+            let names: Vec<_> = ended.into_iter().map(WithheldChange::id).collect();
             for violation in found {
                 let message = format!("after the end of {}: {}", names.join(" and "), violation.message);
                 violations.push(Violation { message, ..violation });

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_core::effect::Origin;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::rollout::HeldChange;
+use confman_core::rollout::WithheldChange;
 use confman_core::unsettled::View;
 
 use super::temporary::TemporaryChanges;
@@ -18,9 +18,9 @@ type Origins = BTreeMap<(ConfigKey, Vec<u64>), Option<Origin>>;
 /// The omitted changes of a view, each with its position, sorted by the keys that they can concern.
 #[derive(Default)]
 pub(super) struct Omissions<'c> {
-    temporary: BTreeMap<&'c ConfigKey, Vec<(usize, &'c HeldChange)>>,
+    temporary: BTreeMap<&'c ConfigKey, Vec<(usize, &'c WithheldChange)>>,
     /// These can concern any key.
-    others: Vec<(usize, &'c HeldChange)>,
+    others: Vec<(usize, &'c WithheldChange)>,
 }
 
 impl<'c> Omissions<'c> {
@@ -39,7 +39,7 @@ impl<'c> Omissions<'c> {
     }
 
     /// Lists the changes that can concern `key`, in the view's order.
-    pub(super) fn concerning(&self, key: &ConfigKey) -> Vec<&'c HeldChange> {
+    pub(super) fn concerning(&self, key: &ConfigKey) -> Vec<&'c WithheldChange> {
         let mut changes = self.others.clone();
         changes.extend(self.temporary.get(key).into_iter().flatten().copied());
         changes.sort_by_key(|(position, _)| *position);
@@ -50,7 +50,7 @@ impl<'c> Omissions<'c> {
 /// The views that have the same providers, and omit the same changes apart from temporary ones.
 struct Family {
     providers: Vec<NamespacePath>,
-    omitted: Vec<HeldChange>,
+    omitted: Vec<WithheldChange>,
     origins: Origins,
 }
 

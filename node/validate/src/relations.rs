@@ -7,7 +7,7 @@ use confman_core::effect::{Edit, KeyEffect, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{inheritance_chain, iter_lineage};
 use confman_core::outcome::Rejection;
-use confman_core::rollout::{HeldChange, Rollout, governing_rollout};
+use confman_core::rollout::{Rollout, WithheldChange, governing_rollout};
 use confman_core::schema::{MAX_VIOLATIONS, Violation};
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{Unsettled, View, Withheld};
@@ -31,7 +31,7 @@ pub(super) enum Delivery<'a> {
     Urgent,
     Activation,
     /// The edit is the undo or expiry of this change, and reaches readers at once.
-    Ending(&'a HeldChange),
+    Ending(&'a WithheldChange),
 }
 
 /// What a command is about to do with an edit. The default is an ordinary publish of all its keys.
@@ -48,7 +48,7 @@ pub(super) struct Intent<'a> {
 }
 
 impl<'a> Intent<'a> {
-    pub(super) const fn ending(change: &'a HeldChange) -> Self {
+    pub(super) const fn ending(change: &'a WithheldChange) -> Self {
         Self {
             delivery: Delivery::Ending(change),
             unchanged: &[],
@@ -254,7 +254,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
             self.findings.read.insert(path.clone());
         }
         let served = rollout.served();
-        let lacks_served = |omitted: &Vec<&HeldChange>| {
+        let lacks_served = |omitted: &Vec<&WithheldChange>| {
             served
                 .iter()
                 .all(|index| omitted.iter().any(|change| change.index == *index))
@@ -283,7 +283,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
     fn note_conflicts(
         &mut self,
         path: &NamespacePath,
-        views: &[Vec<&HeldChange>],
+        views: &[Vec<&WithheldChange>],
     ) -> Result<(), ValidationError<V::Error>> {
         for omitted in views {
             if !self.violations_without(omitted)?.is_empty() {
@@ -296,7 +296,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
     /// Returns the violations of the first view that becomes invalid when some of `may_end` have ended.
     fn violations_after_endings(
         &mut self,
-        omitted: &[&HeldChange],
+        omitted: &[&WithheldChange],
         may_end: &[Arc<Unsettled>],
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         // A temporary change was approved only for its duration. So only the views that would be served now can block
@@ -322,7 +322,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
     /// Names the changes that make the view without `omitted` invalid, by their presence or by their absence.
     fn blame<'u>(
         &mut self,
-        omitted: &[&HeldChange],
+        omitted: &[&WithheldChange],
         suspects: impl Iterator<Item = &'u Arc<Unsettled>>,
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         let mut seen = BTreeSet::new();
@@ -365,7 +365,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         self.keep_new(alone, &[], &[last_good])
     }
 
-    fn violations_without(&mut self, omitted: &[&HeldChange]) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+    fn violations_without(&mut self, omitted: &[&WithheldChange]) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         let added = self.compare(omitted, omitted)?;
         if added.is_empty() || self.beyond_last_good.is_empty() {
             return Ok(added);
@@ -384,8 +384,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
     fn keep_new(
         &mut self,
         mut found: Vec<Violation>,
-        omitted: &[&HeldChange],
-        baselines: &[Vec<&HeldChange>],
+        omitted: &[&WithheldChange],
+        baselines: &[Vec<&WithheldChange>],
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         if found.is_empty() {
             return Ok(found);
@@ -405,8 +405,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
     /// Returns the violations that the edited view without `omitted` adds to the stored one without `omitted_before`.
     fn compare(
         &mut self,
-        omitted_before: &[&HeldChange],
-        omitted: &[&HeldChange],
+        omitted_before: &[&WithheldChange],
+        omitted: &[&WithheldChange],
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         let before = View {
             providers: inheritance_chain(iter_lineage(self.effect.lineage()))
@@ -453,7 +453,7 @@ fn name_conflicting(unsettled: &Unsettled) -> Violation {
     ))
 }
 
-fn list_keys(change: &HeldChange) -> String {
+fn list_keys(change: &WithheldChange) -> String {
     let keys: Vec<_> = change.keys().take(MAX_NAMED_KEYS).map(ConfigKey::as_str).collect();
     keys.join(", ")
 }

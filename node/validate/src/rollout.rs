@@ -11,7 +11,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::iter_lineage;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{DecideRollout, RolloutDecision, UndoWrite};
-use confman_core::rollout::{Batch, Choice, HeldChange, HeldValues, Rollout, governing_rollout};
+use confman_core::rollout::{Batch, Choice, HeldValues, Rollout, WithheldChange, governing_rollout};
 use confman_core::safeguards::RolloutScope;
 use confman_core::schema::Violation;
 use confman_core::snapshot::{RolloutSnapshot, Snapshot, inheritance_layers, iter_ancestry, lineage};
@@ -39,7 +39,7 @@ impl Validator {
         let Some(rollout) = view.stored_rollout(path)? else {
             return Ok(None);
         };
-        let is_running = named.is_none_or(|id| rollout.find(id).is_some_and(HeldChange::is_running));
+        let is_running = named.is_none_or(|id| rollout.find(id).is_some_and(WithheldChange::is_running));
         match command.decision {
             RolloutDecision::Promote { .. } if rollout.attempt.is_some() && is_running => {
                 self.validate_end_of_bake(view, path)
@@ -223,7 +223,7 @@ impl Validator {
                 DecidingKeys::All
             };
 
-            let mut violations_without = |omitted: &[&HeldChange], ended: &[&HeldChange]| {
+            let mut violations_without = |omitted: &[&WithheldChange], ended: &[&WithheldChange]| {
                 let view_without = |omitted| View {
                     providers: providers.clone(),
                     omitted,
@@ -280,7 +280,7 @@ impl Validator {
         let audiences = [Some(false), rollout.attempt.as_ref().map(|_| true)];
         for namespace in &governed_namespaces(view, path)? {
             for is_selected in audiences.into_iter().flatten() {
-                let has = |it: &HeldChange| (is_selected || is_baking) && it.is_running();
+                let has = |it: &WithheldChange| (is_selected || is_baking) && it.is_running();
                 let (before, after) = (
                     rollout.held_values(has),
                     rollout.held_values(|it| batch.contains(&it.index) || has(it)),
@@ -338,7 +338,7 @@ impl Validator {
     pub(super) fn validate_end_of_write<V: Snapshot>(
         &self,
         view: &V,
-        ended: &HeldChange,
+        ended: &WithheldChange,
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
         let namespace = &ended.namespace;
         let mut history = History::new(view);

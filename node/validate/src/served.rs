@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use confman_core::effect::{Edit, Origin};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::rollout::{HeldChange, Rollout};
+use confman_core::rollout::{Rollout, WithheldChange};
 use confman_core::schema::Violation;
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{History, Unsettled, View, Withheld};
@@ -180,8 +180,8 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
         &mut self,
         schemas: &SchemaSet,
         layers: &[NamespacePath],
-        omitted_before: &[&HeldChange],
-        omitted_after: &[&HeldChange],
+        omitted_before: &[&WithheldChange],
+        omitted_after: &[&WithheldChange],
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         let comparison = Comparison {
             before: View {

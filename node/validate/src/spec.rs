@@ -5,8 +5,8 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::principal::Actor;
 use confman_core::proposal::{ActivateStandby, Review};
-use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec, RequestState, Terms};
-use confman_core::rollout::HeldChange;
+use confman_core::publish_request::{KeyChangeRef, Operation, PublishingOptions, RequestSpec, RequestState};
+use confman_core::rollout::WithheldChange;
 use confman_core::schema::Violation;
 use confman_core::snapshot::{Snapshot, lineage};
 use confman_core::unsettled::{History, Withheld};
@@ -125,7 +125,7 @@ impl Validator {
         let replaced = request.replaced_values(view)?;
         let edit = Edit::Values(replaced.iter().map(|(key, value)| (*key, value.as_ref())).collect());
         let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
-        let ended = HeldChange::for_request(&request);
+        let ended = WithheldChange::for_request(&request);
         let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
         let mut verdict = self.build_verdict(
             view,
@@ -145,7 +145,7 @@ impl Validator {
     }
 }
 
-const fn delivery_of(terms: Terms) -> Delivery<'static> {
+const fn delivery_of(terms: PublishingOptions) -> Delivery<'static> {
     if terms.urgent {
         Delivery::Urgent
     } else {

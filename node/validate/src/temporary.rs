@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_core::ids::{NamespacePath, RequestId};
-use confman_core::rollout::HeldChange;
+use confman_core::rollout::WithheldChange;
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{Cause, Unsettled};
 
@@ -53,7 +53,7 @@ impl TemporaryChanges {
     }
 
     /// Returns whether `change` comes from [`Self::list`]. It then names all its keys, which a rollout's entry may not.
-    pub(super) fn has_listed(&self, change: &HeldChange) -> bool {
+    pub(super) fn has_listed(&self, change: &WithheldChange) -> bool {
         let loaded = change.request_id.as_ref().and_then(|id| self.loaded.get(id)?.as_ref());
         loaded.is_some_and(|unsettled| std::ptr::eq(&raw const unsettled.change, change))
     }

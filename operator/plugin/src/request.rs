@@ -353,7 +353,7 @@ pub(crate) fn print_effective_changes(lines: &[String]) {
 mod tests {
     use confman_api::ids::ConfigKey;
     use confman_api::internal::Operation;
-    use confman_api::publish_request::Terms;
+    use confman_api::publish_request::PublishingOptions;
     use serde_json::json;
 
     use super::*;
@@ -373,7 +373,7 @@ mod tests {
 
     #[test]
     fn status_hiding_undo_window_fails_digest_check() {
-        let terms: Terms = serde_json::from_value(json!({"undoWindow": "1h"})).expect("terms");
+        let terms: PublishingOptions = serde_json::from_value(json!({"undoWindow": "1h"})).expect("terms");
         let bound = terms.bind_to_digest(Digest::parse(&digest("1000", 0)).expect("a digest"));
         let checked = |window: Option<&str>| {
             let (request, namespace) = example(&json!({"digest": bound, "undoWindow": window}));

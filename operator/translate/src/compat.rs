@@ -42,8 +42,8 @@ pub(crate) mod projection {
 }
 pub(crate) mod terms {
     pub use crate::terms::{describe_undo as undone, effective_terms as in_force, from_request as of_request};
-    use confman_api::publish_request::{PublishRequestView, Terms};
-    pub fn of_view(view: &PublishRequestView) -> Terms {
+    use confman_api::publish_request::{PublishRequestView, PublishingOptions};
+    pub fn of_view(view: &PublishRequestView) -> PublishingOptions {
         view.terms()
     }
 }

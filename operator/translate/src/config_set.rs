@@ -12,7 +12,7 @@ use confman_api::config_set::{
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::internal::{RequestSpec, RequestState};
-use confman_api::publish_request::{Terms, spec_digest};
+use confman_api::publish_request::{PublishingOptions, spec_digest};
 use confman_api::setting_name::to_stored;
 use confman_crds::{
     ConfigSet, ConfigSetRef, ConfigSetSpec, KeyChange, PublishRequest, PublishRequestSpec, RESUBMIT_ANNOTATION,
@@ -125,7 +125,7 @@ fn resubmit_annotation(set: &ConfigSet) -> Option<&str> {
         .map(String::as_str)
 }
 
-fn valid_terms(spec: &ConfigSetSpec) -> Option<Terms> {
+fn valid_terms(spec: &ConfigSetSpec) -> Option<PublishingOptions> {
     terms::parse(&spec.terms()).ok()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_api::ids::NamespacePath;
-use confman_api::safeguards::{HealthRules, PodCount, ReaderRules, ReaderStageRules, Safeguards};
+use confman_api::safeguards::{HealthRules, PodCount, ReaderRules, ReaderStageRules, RolloutSettings};
 use confman_crds::{ConfigNamespaceSpec, PromoteMode, ReaderRollout, ReaderStage, WorkloadRef};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
@@ -16,15 +16,15 @@ use super::terms::parse_period;
 pub const PODS_PLACEHOLDER: &str = "$pods";
 const MAX_PODS: u16 = 1000;
 
-/// Converts the rollouts and the watch of `spec` to the `Safeguards` that the nodes treat as part of its governance.
-pub fn safeguards(spec: &ConfigNamespaceSpec) -> Result<Safeguards, FieldError> {
+/// Converts the rollouts and the watch of `spec` to the `RolloutSettings` that the nodes treat as part of its governance.
+pub fn safeguards(spec: &ConfigNamespaceSpec) -> Result<RolloutSettings, FieldError> {
     if spec.rollout.is_some() && spec.watch.is_some() {
         let detail = "spec.rollout watches workloads too; move those of spec.watch into its last stage";
         return Err(FieldError::new("spec.watch", detail));
     }
     check_restarted_once(spec)?;
     let rollout = spec.rollout.as_ref().map(|given| convert(given, &spec.path));
-    Ok(Safeguards {
+    Ok(RolloutSettings {
         rollout: rollout.transpose()?,
         ..convert_safeguards(&spec.projections, spec.watch.as_ref())?
     })

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::Period;
 use confman_api::safeguards::{
-    CheckRule, DEFAULT_BAKE, DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK, HealthRules, RolloutRules, Safeguards, StageRules,
-    Threshold, WatchRules,
+    CheckRule, DEFAULT_BAKE, DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK, HealthRules, RolloutRules, RolloutSettings,
+    StageRules, Threshold, WatchRules,
 };
 use confman_crds::{Check, ConfigNamespaceSpec, Projection, Watch, WorkloadRef};
 
@@ -110,16 +110,16 @@ pub fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
     })
 }
 
-/// Converts the rollouts of `projections` and `spec.watch` (`given`) to the `Safeguards` that the nodes treat as part
+/// Converts the rollouts of `projections` and `spec.watch` (`given`) to the `RolloutSettings` that the nodes treat as part
 /// of the namespace's governance.
-pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<Safeguards, FieldError> {
+pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<RolloutSettings, FieldError> {
     let health = |workloads: &[WorkloadRef], checks, deadline| HealthRules {
         workloads: workloads.iter().map(WorkloadRef::to_string).collect(),
         checks,
         deadline,
     };
 
-    let mut safeguards = Safeguards::default();
+    let mut safeguards = RolloutSettings::default();
     for (index, projection) in projections.iter().enumerate() {
         let Some(rollout) = &projection.rollout else {
             continue;

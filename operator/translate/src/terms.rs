@@ -6,7 +6,7 @@ use std::fmt::Display;
 use confman_api::ids::{Period, StandbyName, Timestamp};
 use confman_api::names::actor_name;
 use confman_api::namespace::Workflow;
-use confman_api::publish_request::Terms;
+use confman_api::publish_request::PublishingOptions;
 use confman_crds::{ConfigNamespace, PublishMode, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 
 use super::{FieldError, in_field};
@@ -21,27 +21,31 @@ const UNDO_WINDOW_FIELD: &str = "spec.undoWindow";
 const PUBLISH_AT_FIELD: &str = "spec.publishAt";
 const AVAILABLE_FOR_FIELD: &str = "spec.availableFor";
 
-pub fn from_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
+pub fn from_request(spec: &PublishRequestSpec) -> Result<PublishingOptions, FieldError> {
     parse(&spec.terms())
 }
 
 /// Returns the terms that reviewers approve: those in the spec, with the undo window and `autoUndo` from the status if
 /// the spec has none, and with the defaults of a standby change.
-pub fn effective_terms(request: &PublishRequest) -> Result<Terms, FieldError> {
+pub fn effective_terms(request: &PublishRequest) -> Result<PublishingOptions, FieldError> {
     let requested = from_request(&request.spec)?;
     let reported = request.status.as_ref().and_then(|status| status.undo_window.as_deref());
     let window = requested.undo_window.or(parse_period("status.undoWindow", reported)?);
     let standby = requested.standby;
-    Ok(Terms {
+    Ok(PublishingOptions {
         undo_window: window.filter(|window| *window != Period::ZERO),
         auto_undo: requested.auto_undo || request.status.as_ref().is_some_and(|it| it.auto_undo == Some(true)),
-        expires_after: requested.expires_after.or(standby.map(|_| Terms::DEFAULT_ACTIVATION)),
-        available_for: requested.available_for.or(standby.map(|_| Terms::DEFAULT_AVAILABILITY)),
+        expires_after: requested
+            .expires_after
+            .or(standby.map(|_| PublishingOptions::DEFAULT_ACTIVATION)),
+        available_for: requested
+            .available_for
+            .or(standby.map(|_| PublishingOptions::DEFAULT_AVAILABILITY)),
         ..requested
     })
 }
 
-pub(crate) fn parse(terms: &confman_crds::Terms) -> Result<Terms, FieldError> {
+pub(crate) fn parse(terms: &confman_crds::PublishingOptions) -> Result<PublishingOptions, FieldError> {
     let undo_window = parse_undo_window(UNDO_WINDOW_FIELD, terms.undo_window.as_deref())?;
     if terms.auto_undo && undo_window == Some(Period::ZERO) {
         let detail = "it needs an undo window; set spec.undoWindow to a period such as 1h, or remove autoUndo";
@@ -56,24 +60,28 @@ pub(crate) fn parse(terms: &confman_crds::Terms) -> Result<Terms, FieldError> {
         return Err(FieldError::new(AVAILABLE_FOR_FIELD, detail));
     }
     let standby = terms.standby.as_deref().map(StandbyName::parse).transpose();
-    Ok(Terms {
+    Ok(PublishingOptions {
         undo_window,
         auto_undo: terms.auto_undo,
         publish_at: parse_time(PUBLISH_AT_FIELD, terms.publish_at.as_deref())?,
         urgent: terms.urgent,
-        expires_after: parse_lifetime("spec.expiresAfter", terms.expires_after.as_deref(), Terms::MAX_EXPIRY)?,
+        expires_after: parse_lifetime(
+            "spec.expiresAfter",
+            terms.expires_after.as_deref(),
+            PublishingOptions::MAX_EXPIRY,
+        )?,
         standby: in_field("spec.standby", standby)?,
         available_for: parse_lifetime(
             AVAILABLE_FOR_FIELD,
             terms.available_for.as_deref(),
-            Terms::MAX_AVAILABILITY,
+            PublishingOptions::MAX_AVAILABILITY,
         )?,
     })
 }
 
 /// Converts `terms` to their CRD form; the inverse of [`parse`].
-pub(crate) fn to_crd(terms: Terms) -> confman_crds::Terms {
-    confman_crds::Terms {
+pub(crate) fn to_crd(terms: PublishingOptions) -> confman_crds::PublishingOptions {
+    confman_crds::PublishingOptions {
         undo_window: terms.undo_window.map(|window| window.to_string()),
         auto_undo: terms.auto_undo,
         publish_at: terms.publish_at.map(|at| at.to_string()),
@@ -111,7 +119,7 @@ pub(crate) fn parse_time(field: &str, text: Option<&str>) -> Result<Option<Times
 }
 
 /// Rejects a `publishAt` that has passed.
-pub fn check_schedule(terms: Terms, now: Timestamp) -> Result<(), FieldError> {
+pub fn check_schedule(terms: PublishingOptions, now: Timestamp) -> Result<(), FieldError> {
     terms
         .past_schedule(now)
         .map_or(Ok(()), |at| Err(past_schedule_error(at)))
@@ -124,7 +132,7 @@ pub(crate) fn past_schedule_error(at: Timestamp) -> FieldError {
 
 /// Rejects terms that the workflow of `namespace` itself forbids. Inherited rules are not checked, because only the
 /// nodes know them.
-pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), FieldError> {
+pub fn check_allowed(terms: PublishingOptions, namespace: &ConfigNamespace) -> Result<(), FieldError> {
     let workflow = namespace.spec.workflow.as_ref();
     if terms.publish_at.is_some() && workflow.is_some_and(|workflow| workflow.publish == Some(PublishMode::Manual)) {
         let detail = "workflow.publish is manual, so a reviewer chooses the time; remove it";
@@ -167,7 +175,7 @@ pub fn describe_undo(by: &impl Display, at: &impl Display, comment: Option<&str>
 }
 
 /// Describes the terms, such as `undo window 1h`; `None` if none is set.
-pub fn describe(terms: Terms) -> Option<String> {
+pub fn describe(terms: PublishingOptions) -> Option<String> {
     let window = terms.undo_window.filter(|window| *window != Period::ZERO);
     let expiry = match terms.available_for {
         Some(_) => "each activation lasts up to",

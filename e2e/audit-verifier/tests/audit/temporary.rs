@@ -7,7 +7,7 @@ mod time_reset;
 use confman_core::cluster::NEWEST_VERSION;
 use confman_core::ids::{Period, StandbyName};
 use confman_core::proposal::{ActivateStandby, Command, PublishHeld};
-use confman_core::publish_request::{Decision, RequestSpec, Terms};
+use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_testing::builders::{caller, request_id, seconds, spec, value, workflow};
 use confman_testing::world::World;
 use serde_json::Value;
@@ -29,7 +29,7 @@ fn start_at(version: u16) -> World {
     world
 }
 
-fn submit(world: &mut World, id: &str, keys: &[&str], text: &str, terms: Terms) {
+fn submit(world: &mut World, id: &str, keys: &[&str], text: &str, terms: PublishingOptions) {
     let change = |name: &&str| spec("", name, text).changes().next();
     let requested = RequestSpec {
         more: keys[1..].iter().filter_map(change).collect(),
@@ -39,21 +39,21 @@ fn submit(world: &mut World, id: &str, keys: &[&str], text: &str, terms: Terms) 
     world.submit_spec("ada", id, requested).expect("a submission");
 }
 
-fn approved(world: &mut World, id: &str, keys: &[&str], text: &str, terms: Terms) {
+fn approved(world: &mut World, id: &str, keys: &[&str], text: &str, terms: PublishingOptions) {
     submit(world, id, keys, text, terms);
     world.approve("bob", id).expect("an approval");
 }
 
-fn expiring() -> Terms {
-    Terms {
+fn expiring() -> PublishingOptions {
+    PublishingOptions {
         urgent: true,
         expires_after: Some(Period::from_secs(60)),
-        ..Terms::default()
+        ..PublishingOptions::default()
     }
 }
 
-fn standby() -> Terms {
-    Terms {
+fn standby() -> PublishingOptions {
+    PublishingOptions {
         standby: Some(StandbyName::parse("off").expect("a name")),
         available_for: Some(Period::from_secs(1000)),
         ..expiring()
@@ -132,7 +132,7 @@ fn expiry_restores_every_key_and_not_early() {
 fn expiry_leaves_replaced_keys_alone() {
     let mut world = start();
     approved(&mut world, "t", BOTH, "2", expiring());
-    approved(&mut world, "p", &["limit"], "3", Terms::default());
+    approved(&mut world, "p", &["limit"], "3", PublishingOptions::default());
     let mut partly = world.clone();
     trigger(&mut partly, "t", 60);
     let lines = valid_export(&partly, 3);
@@ -141,7 +141,7 @@ fn expiry_leaves_replaced_keys_alone() {
             && set(event, ROLLED_BACK, "t", ["change", "newVersion"], 3)
     });
 
-    approved(&mut world, "q", &["rate"], "3", Terms::default());
+    approved(&mut world, "q", &["rate"], "3", PublishingOptions::default());
     trigger(&mut world, "t", 60);
     let lines = valid_export(&world, 4);
     assert_objection(&lines, "temporary values are live", |event| {
@@ -151,9 +151,9 @@ fn expiry_leaves_replaced_keys_alone() {
 
 #[test]
 fn undo_never_restores_a_temporary_value_before_version_five() {
-    let undoable = Terms {
+    let undoable = PublishingOptions {
         undo_window: Some(Period::from_secs(60)),
-        ..Terms::default()
+        ..PublishingOptions::default()
     };
     for terms in [undoable, expiring()] {
         let mut world = start_at(4);
@@ -234,9 +234,9 @@ fn replaced_standby_change_is_not_activated() {
 
 #[test]
 fn scheduled_request_follows_requests_but_no_direct_write() {
-    let at = |second| Terms {
+    let at = |second| PublishingOptions {
         publish_at: Some(seconds(second)),
-        ..Terms::default()
+        ..PublishingOptions::default()
     };
     for keys in [&["rate"][..], BOTH] {
         let mut world = start();
@@ -257,7 +257,7 @@ fn scheduled_request_follows_requests_but_no_direct_write() {
 #[test]
 fn request_follows_only_temporary_changes_that_ended() {
     let mut world = start();
-    submit(&mut world, "p", BOTH, "3", Terms::default());
+    submit(&mut world, "p", BOTH, "3", PublishingOptions::default());
     approved(&mut world, "t", &["rate"], "2", expiring());
     trigger(&mut world, "t", 60);
     world.approve("bob", "p").expect("an approval");

@@ -3,7 +3,7 @@
 
 use confman_core::ids::Period;
 use confman_core::proposal::{Command, FailedRollout, MoveRollout, RolloutStep, UndoRollout};
-use confman_core::publish_request::{Decision, RequestSpec, Terms};
+use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_core::rollout::Batch;
 use confman_testing::alter::rechained;
 use confman_testing::builders::{path, seconds, spec, value, workflow};
@@ -17,11 +17,11 @@ fn export_with_undo() -> Vec<String> {
     world.approve("bob", "r1").expect("an approval");
     let request_spec = RequestSpec {
         more: spec("", "limit", "7").changes().collect(),
-        terms: Terms {
+        terms: PublishingOptions {
             undo_window: Some(Period::parse("1d1m").expect("a duration")),
             auto_undo: false,
             publish_at: Some(seconds(100)),
-            ..Terms::default()
+            ..PublishingOptions::default()
         },
         ..spec("payments", "rate", "2")
     };

@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use confman_core::audit::VerifiedChain;
 use confman_core::proposal::{Command, ResetTime};
-use confman_core::publish_request::{Decision, Terms};
+use confman_core::publish_request::{Decision, PublishingOptions};
 use confman_testing::builders::{caller, path, seconds, workflow};
 use confman_testing::world::World;
 use serde_json::Value;
@@ -86,7 +86,7 @@ fn standby_change_is_available_at_once_to_people() {
 #[test]
 fn request_that_returned_to_review_needs_another_person() {
     let world = with_owner(&[
-        Submit("bob", Terms::default()),
+        Submit("bob", PublishingOptions::default()),
         Govern(OWNER, Some(workflow(1)), "bob"),
         Wait(0),
         Review(OWNER, 0, Decision::Approve),
@@ -106,7 +106,7 @@ fn owner_governs_and_is_a_person_only_until_review_is_on() {
     let world = with_owner(&[
         EnableReview,
         Wait(0),
-        Submit("ada", Terms::default()),
+        Submit("ada", PublishingOptions::default()),
         Review("bob", 0, Decision::Approve),
     ]);
     assert_counts(&world, 1, 1);
@@ -128,7 +128,7 @@ fn owner_governs_and_is_a_person_only_until_review_is_on() {
 
 /// Only an owner can do this alone.
 fn with_time_reset_by_owner() -> World {
-    let mut world = with_owner(&[Submit(OWNER, Terms::default()), Wait(7200)]);
+    let mut world = with_owner(&[Submit(OWNER, PublishingOptions::default()), Wait(7200)]);
     world.now = seconds(100);
     let (actor, time) = (caller(OWNER), world.now);
     world
@@ -187,7 +187,7 @@ fn printed_report(lines: &[String]) -> String {
 
 #[test]
 fn hidden_unreviewed_requests_are_not_reported_as_zero() {
-    let world = with_owner(&[Submit(OWNER, Terms::default()), Wait(0)]);
+    let world = with_owner(&[Submit(OWNER, PublishingOptions::default()), Wait(0)]);
     let whole = printed_report(&export(&world, |_| true));
     assert!(whole.contains("unreviewed requests: 1\n"), "{whole}");
     let partial = printed_report(&export(&world, |event| event.workflow.is_none()));

@@ -6,7 +6,7 @@ use super::context::Context;
 use crate::cluster_version::Feature;
 use crate::entry::{ConfigEntry, Version, VersionFailure};
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
-use crate::rollout::{HeldChange, was_untested};
+use crate::rollout::{WithheldChange, was_untested};
 use crate::state::{Change, StateView};
 use crate::unsettled::{History, rollouts_around};
 
@@ -32,7 +32,7 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
     }
 
     /// Records that `change` has failed in the rollout of `owner`. An activation stays with its readers, and is left out.
-    pub(super) fn add(&mut self, owner: &NamespacePath, change: &HeldChange) -> Result<(), V::Error> {
+    pub(super) fn add(&mut self, owner: &NamespacePath, change: &WithheldChange) -> Result<(), V::Error> {
         if change.is_activation() {
             return Ok(());
         }
@@ -63,7 +63,7 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
 
     /// Updates the failures in the rollout of `owner`, which has now delivered `batch`, oldest change first.
     /// A temporary value proves nothing: an activation is not tested, and its end leaves the failed version on top again.
-    pub(super) fn clear(&mut self, owner: &NamespacePath, batch: &[HeldChange]) -> Result<(), V::Error> {
+    pub(super) fn clear(&mut self, owner: &NamespacePath, batch: &[WithheldChange]) -> Result<(), V::Error> {
         let mut last_writers = BTreeMap::new();
         for change in batch.iter().filter(|change| !change.is_temporary()) {
             last_writers.extend(change.versions.keys().map(|key| ((&change.namespace, key), change)));
@@ -75,7 +75,7 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
                     && delivered.number >= failure.version
                     && let Some(mut entry) = self.load(namespace, key)?
                 {
-                    let wrote_it = |it: &HeldChange| {
+                    let wrote_it = |it: &WithheldChange| {
                         it.namespace == *namespace && it.bases.get(key).is_some_and(|base| base + 1 == failure.version)
                     };
                     let is_retried = delivered.number == failure.version || batch.iter().any(wrote_it);
@@ -126,13 +126,13 @@ fn note_delivery<V: StateView>(
 /// change, so no move of a rollout can fail it.
 pub(super) fn record_if_untested<V: StateView>(
     context: &Context<'_, V>,
-    undone: &HeldChange,
+    undone: &WithheldChange,
     rows: &mut [Change],
 ) -> Result<(), V::Error> {
     if !was_untested(context.view, &undone.namespace, undone.index)? {
         return Ok(());
     }
-    let change = HeldChange {
+    let change = WithheldChange {
         bases: undone.versions.clone().into(),
         ..undone.clone()
     };

@@ -12,7 +12,7 @@ use crate::folder_owner::{Folder, folder_paths};
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
 use crate::namespace::{inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
-use crate::publish_request::Terms;
+use crate::publish_request::PublishingOptions;
 use crate::setting_name::{FOLDER_SEPARATOR, to_shown};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
@@ -114,7 +114,7 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
     context: &Context<'_, V>,
     holder: &NamespacePath,
     changes: impl IntoIterator<Item = (&'c ConfigKey, Option<&'c ConfigValue>)>,
-    terms: Terms,
+    terms: PublishingOptions,
 ) -> ApplyResult<(), V> {
     if !context.has(Feature::FolderOwners) {
         return Ok(());

@@ -12,7 +12,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
-use crate::rollout::HeldChange;
+use crate::rollout::WithheldChange;
 use crate::safeguards::RolloutScope;
 use crate::state::StateView;
 use crate::stored_text;
@@ -146,8 +146,8 @@ fn refuse_leaving_ancestors<V: StateView>(
     ancestors: &Lineage,
 ) -> Result<Option<Refusal>, V::Error> {
     let above = Withheld::by(ancestors.iter().rev());
-    let can_be_served = |change: &HeldChange| change.keys().next().is_some() || !change.hidden_by.is_empty();
-    let is_own = |change: &HeldChange| change.namespace == *path || change.namespace.is_below(path);
+    let can_be_served = |change: &WithheldChange| change.keys().next().is_some() || !change.hidden_by.is_empty();
+    let is_own = |change: &WithheldChange| change.namespace == *path || change.namespace.is_below(path);
     if let Some(own) = above
         .changes()
         .iter()
@@ -285,7 +285,7 @@ pub(super) fn check_request_keeps_activations<V: StateView>(
 /// Rejects giving `changes` to every reader for good, if that would make a temporary value permanent.
 pub(super) fn check_delivers_no_trial<'c, V: StateView>(
     context: &Context<'_, V>,
-    changes: impl Iterator<Item = &'c HeldChange>,
+    changes: impl Iterator<Item = &'c WithheldChange>,
 ) -> ApplyResult<(), V> {
     let trials = DeployRecord::trials(context.view, changes).map_err(ApplyError::Storage)?;
     let Some(trial) = trials.first() else { return Ok(()) };

@@ -7,7 +7,7 @@ use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::rollout::{HeldChange, HeldState, direct_write_id, direct_write_index};
+use crate::rollout::{HeldState, WithheldChange, direct_write_id, direct_write_index};
 use crate::state::{Change, StateView};
 
 /// How far a deploy has come.
@@ -60,8 +60,8 @@ impl<'a> DeployRecord<'a> {
     /// Lists the deploys among `changes` that carry a temporary value, which their delivery would make permanent.
     pub(crate) fn trials<V: StateView>(
         view: &V,
-        changes: impl Iterator<Item = &'a HeldChange>,
-    ) -> Result<Vec<&'a HeldChange>, V::Error> {
+        changes: impl Iterator<Item = &'a WithheldChange>,
+    ) -> Result<Vec<&'a WithheldChange>, V::Error> {
         let mut trials = Vec::new();
         for change in changes.filter(|change| change.request_id.is_none()) {
             let (namespace, index) = (&change.namespace, change.index);
@@ -92,8 +92,8 @@ impl<'a> DeployRecord<'a> {
     }
 
     /// Describes it as a change, to leave it out of a view. Its `versions` are those before the ones that it wrote.
-    pub fn to_change<V: StateView>(self, view: &V) -> Result<HeldChange, V::Error> {
-        let mut change = HeldChange::new(self.namespace.clone(), self.index);
+    pub fn to_change<V: StateView>(self, view: &V) -> Result<WithheldChange, V::Error> {
+        let mut change = WithheldChange::new(self.namespace.clone(), self.index);
         let mut seq = 0;
         while let Some(event) = view.audit_event(self.index, seq)? {
             let base = event.change.and_then(|written| written.new_version?.checked_sub(1));
@@ -104,7 +104,7 @@ impl<'a> DeployRecord<'a> {
     }
 
     /// Returns the nearest namespace whose rollout has not finished with it or has failed it, and the entry there.
-    pub fn find_in_ledger<V: StateView>(self, view: &V) -> Result<Option<(NamespacePath, HeldChange)>, V::Error> {
+    pub fn find_in_ledger<V: StateView>(self, view: &V) -> Result<Option<(NamespacePath, WithheldChange)>, V::Error> {
         for path in self.namespace.self_and_ancestors() {
             let Some(owner) = view.namespace(&path)? else { continue };
             let Some(rollout) = owner.rollout_or_watch() else {
@@ -160,10 +160,10 @@ const TRIAL: &str = "trial";
 const UNDONE: &str = "undone";
 
 /// Describes the direct write that created `version`. Only a deploy has more than one key.
-pub fn written_together<V: StateView>(view: &V, version: &Version) -> Result<HeldChange, V::Error> {
+pub fn written_together<V: StateView>(view: &V, version: &Version) -> Result<WithheldChange, V::Error> {
     match DeployRecord::of_version(view, version)? {
         Some(deploy) => deploy.to_change(view),
-        None => Ok(HeldChange::for_direct_write(version)),
+        None => Ok(WithheldChange::for_direct_write(version)),
     }
 }
 

@@ -11,7 +11,7 @@ const MAX_REJECTED: usize = 128;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-pub struct Ledger {
+pub struct UsedPullRequests {
     /// When the setting was turned on, or pointed at this branch.
     pub(crate) enabled_at: Option<Timestamp>,
     pub(crate) rejected: Vec<RejectedValue>,
@@ -29,7 +29,7 @@ pub(crate) struct RejectedValue {
     pub(crate) at: Timestamp,
 }
 
-impl Ledger {
+impl UsedPullRequests {
     /// Adds `values`, and forgets the rejections that concern only pull requests which no longer count, being from before
     /// `merged_after`. `None` if there are too many.
     pub(crate) fn with_rejected(

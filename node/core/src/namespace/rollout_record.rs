@@ -23,7 +23,7 @@ pub struct Rollout {
     /// Log index at which the view of the readers that are not selected last changed.
     pub switched_at: u64,
     /// The changes that are not part of the last good view, oldest first.
-    pub changes: Vec<HeldChange>,
+    pub changes: Vec<WithheldChange>,
     /// Delivers the changes that are [`HeldState::Running`].
     pub attempt: Option<Attempt>,
     /// What keeps the rollout from moving, as the operator last reported it.
@@ -36,7 +36,7 @@ pub struct Rollout {
     /// The changes that were never accepted, and whose keys accepted changes have all overwritten, oldest first. They
     /// return to `changes` if those end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub covered: Vec<HeldChange>,
+    pub covered: Vec<WithheldChange>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub scope: RolloutScope,
 }
@@ -46,7 +46,7 @@ pub struct Rollout {
 /// The fields are in alphabetical order, so that canonical JSON need not sort them for each entry of each ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct HeldChange {
+pub struct WithheldChange {
     /// The version before each one that the change wrote, deletions included. It lets a walk through a key's history skip
     /// all publishes of a merged entry.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{KeyChangeContent, Operation, PublishRequest, RequestSpec, Terms, content_digest};
+use super::{KeyChangeContent, Operation, PublishRequest, PublishingOptions, RequestSpec, content_digest};
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
@@ -146,7 +146,7 @@ impl RequestSpec {
             to_version: first.to_version,
             draft: first.draft,
             more: changes.collect(),
-            terms: Terms::default(),
+            terms: PublishingOptions::default(),
             expected_revision: None,
             amends: None,
             reverts: None,

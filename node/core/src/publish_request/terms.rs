@@ -9,7 +9,7 @@ use crate::ids::{Period, StandbyName, Timestamp};
 /// A request's undo and scheduling options. They are part of its digest, so reviewers approve them with the values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-pub struct Terms {
+pub struct PublishingOptions {
     /// How long after publication one person may undo the request. In a spec, `None` uses the namespace's default and
     /// zero opts out.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -34,7 +34,7 @@ pub struct Terms {
     pub available_for: Option<Period>,
 }
 
-impl Terms {
+impl PublishingOptions {
     /// The longest that an urgent change soaks in a stage.
     pub const URGENT_SOAK: Period = Period::from_secs(5);
     /// The longest `expires_after`.
@@ -100,7 +100,7 @@ impl Terms {
         #[derive(Serialize)]
         struct TermsDigestInput {
             content: Digest,
-            terms: Terms,
+            terms: PublishingOptions,
         }
         if self.is_empty() {
             return content;

@@ -9,8 +9,8 @@ use super::uncovered::{LastChange, Uncovered};
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, RequestId, Timestamp};
-use crate::namespace::{ConfigNamespace, Ledger, RejectedValue};
-use crate::publish_request::{Operation, PublishRequest, RequestedChange, Terms};
+use crate::namespace::{ConfigNamespace, RejectedValue, UsedPullRequests};
+use crate::publish_request::{Operation, PublishRequest, PublishingOptions, RequestedChange};
 use crate::review_rules::PullRequestSource;
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
@@ -31,10 +31,10 @@ type Candidate<'a> = (Timestamp, &'a ManifestChange);
 pub struct Baseline {
     values: BTreeMap<ConfigKey, Digest>,
     changes: BTreeMap<ConfigKey, KeyBaseline>,
-    terms: Terms,
+    terms: PublishingOptions,
     submitted_at: Timestamp,
     merged_after: Timestamp,
-    ledger: Ledger,
+    ledger: UsedPullRequests,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -141,7 +141,9 @@ impl Baseline {
             // The reviewers of some values saw other terms, so those of the terms answer for every key.
             let mut changes = newest_first.iter().map(|(index, (_, change))| (*index, *change));
             let last = changes.find(|(_, change)| change.terms_before != change.terms_after);
-            let (index, _) = last.filter(|(_, change)| has_terms(change)).ok_or(Uncovered::Terms)?;
+            let (index, _) = last
+                .filter(|(_, change)| has_terms(change))
+                .ok_or(Uncovered::PublishingOptions)?;
             coverage.insert(index, self.changes.keys().cloned().collect());
         }
         cover_replaced_values(manifest, &newest_first, &mut coverage)?;
@@ -199,7 +201,7 @@ impl Baseline {
                 workflow.pullRequests.files; sync the branch, correct the files"
                     .to_owned()
             }
-            (Uncovered::Terms, _) => "they were pushed directly; change them in a pull request".to_owned(),
+            (Uncovered::PublishingOptions, _) => "they were pushed directly; change them in a pull request".to_owned(),
             (Uncovered::Rejected(_), _) => format!("a rejection uses up {pull}; revert it and open a new one"),
             (Uncovered::DirectPush(_), _) => format!("a direct push followed {pull}; revert the push"),
             (Uncovered::NoPullRequest(_), None) => {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::identity::Forge;
-use crate::namespace::{ConfigNamespace, Ledger};
+use crate::namespace::{ConfigNamespace, UsedPullRequests};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::PublishRequest;
 use crate::reviewers::can_review;
@@ -69,7 +69,7 @@ impl Directory {
     }
 
     /// Returns the ledger of `namespace` with the IDs that are new to it, or says which ID has changed.
-    pub(crate) fn pin(&self, namespace: &ConfigNamespace, forge: &Forge) -> Result<Ledger, String> {
+    pub(crate) fn pin(&self, namespace: &ConfigNamespace, forge: &Forge) -> Result<UsedPullRequests, String> {
         let mut ledger = namespace.ledger();
         if namespace
             .pinned_repository_id()

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, Timestamp};
-use crate::publish_request::Terms;
+use crate::publish_request::PublishingOptions;
 
 /// A `ConfigSet` at one commit, with its patches applied. The default stands for a manifest that does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +20,7 @@ pub struct Manifest {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ManifestTerms {
-    pub request: Terms,
+    pub request: PublishingOptions,
     pub prune: bool,
 }
 

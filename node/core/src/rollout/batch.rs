@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::needs::Needs;
-use super::{HeldChange, Rollout};
+use super::{Rollout, WithheldChange};
 use crate::ids::{NamespacePath, RequestId};
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 
@@ -31,7 +31,7 @@ pub struct Choice<'a> {
 }
 
 impl Choice<'_> {
-    fn allows(self, change: &HeldChange) -> bool {
+    fn allows(self, change: &WithheldChange) -> bool {
         // An activation that has failed goes on from the stage that it has reached, and only by name.
         let is_waiting = change.is_queued() || (change.has_failed() && change.kept_by.is_none());
         let is_testable = change.hidden_by.is_empty() || change.is_urgent;
@@ -45,14 +45,14 @@ pub fn waits_for_ancestor<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
     source: &NamespacePath,
     (first, last): (u64, u64),
-) -> Option<(&'a NamespacePath, &'a HeldChange)> {
+) -> Option<(&'a NamespacePath, &'a WithheldChange)> {
     let mut chain = inheritance_chain(lineage);
     let own = &chain.next()?.path;
     chain.find_map(|ancestor| {
         // A rollout that has been removed still remembers its failures.
         let rollout = ancestor.rollout.as_deref().filter(|found| found.scope.has_readers())?;
         let is_selected = rollout.attempt.as_ref().is_some_and(|it| it.selects_namespace(own));
-        let is_released = |change: &HeldChange| {
+        let is_released = |change: &WithheldChange| {
             let is_kept = change.kept_by.as_ref().is_some_and(|kept| kept.selects_namespace(own));
             is_kept || change.is_paused() || (is_selected && change.is_running())
         };
@@ -93,7 +93,7 @@ impl Rollout {
         choice: Choice<'_>,
     ) -> Vec<BTreeSet<u64>> {
         let lineage: Vec<_> = lineage.into_iter().collect();
-        let is_released = |it: &&HeldChange| {
+        let is_released = |it: &&WithheldChange| {
             waits_for_ancestor(lineage.iter().copied(), &it.namespace, (it.first_index, it.index)).is_none()
         };
         let waiting = self
@@ -103,7 +103,7 @@ impl Rollout {
             .filter(is_released);
         let (queued, failed): (Vec<_>, Vec<_>) = waiting.partition(|change| change.is_queued());
 
-        let indexes = |changes: &[&HeldChange], is_wanted: &dyn Fn(&HeldChange) -> bool| -> BTreeSet<u64> {
+        let indexes = |changes: &[&WithheldChange], is_wanted: &dyn Fn(&WithheldChange) -> bool| -> BTreeSet<u64> {
             changes.iter().filter(|it| is_wanted(it)).map(|it| it.index).collect()
         };
         let (all_queued, all_failed) = (indexes(&queued, &|_| true), indexes(&failed, &|_| true));
@@ -111,7 +111,7 @@ impl Rollout {
         let mut batches = Vec::new();
         if !choice.is_retry {
             batches.push(indexes(&queued, &|it| it.is_undo));
-            batches.push(indexes(&queued, &HeldChange::is_activation));
+            batches.push(indexes(&queued, &WithheldChange::is_activation));
             batches.push(indexes(&queued, &|it| it.is_urgent));
             let mut seen_sources = BTreeSet::new();
             let sources = queued

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{BaseVersions, HeldChange, HeldState, TemporaryKind, direct_write_index};
+use super::{BaseVersions, HeldState, TemporaryKind, WithheldChange, direct_write_index};
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::publish_request::PublishRequest;
 use crate::request_names::{ById, RequestNames};
 use crate::stored_text::{self, StoredText};
 
-impl HeldChange {
+impl WithheldChange {
     /// A queued, permanent change that was published at log `index`, and has no keys yet.
     pub fn new(namespace: NamespacePath, index: u64) -> Self {
         Self {

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{HeldChange, Rollout};
+use super::{Rollout, WithheldChange};
 
 impl Rollout {
     /// Finds the newest change that replaces a value of `failed`, and has not failed itself.
-    pub fn fix_of(&self, failed: &HeldChange) -> Option<&HeldChange> {
+    pub fn fix_of(&self, failed: &WithheldChange) -> Option<&WithheldChange> {
         self.changes
             .iter()
             .rfind(|later| !later.has_failed() && later.is_fix_of(failed))
@@ -14,7 +14,7 @@ impl Rollout {
 
     /// Returns the changes with which a reviewer can start `fix`, which keeps part of a failed change. That part may be the
     /// harmful one, so the operator does not start it.
-    pub(super) fn batch_of_fix(&self, fix: &HeldChange) -> BTreeSet<u64> {
+    pub(super) fn batch_of_fix(&self, fix: &WithheldChange) -> BTreeSet<u64> {
         let mut batch = self.indexes(|earlier| {
             let is_listed = fix.corrects.contains(&earlier.index) && fix.lists_value_of(earlier.index);
             is_listed || (earlier.is_queued() && fix.needs_change(earlier))
@@ -32,7 +32,7 @@ impl Rollout {
 
     /// Lets the changes of `batch` that correct a failed change run without it.
     pub(super) fn release_fixes(&mut self, batch: &BTreeSet<u64>) {
-        let failed = self.indexes(HeldChange::has_failed);
+        let failed = self.indexes(WithheldChange::has_failed);
         for change in &mut self.changes {
             if batch.contains(&change.index) && !change.corrects.is_disjoint(&failed) {
                 change.stop_waiting_for_corrected();
@@ -49,7 +49,7 @@ impl Rollout {
         self.indexes(|change| {
             let can_fail = !change.is_activation() && !change.has_failed() && !failing.contains(&change.index);
             let repeats =
-                |source: &&HeldChange| change.needs_change(source) && !change.corrects.contains(&source.index);
+                |source: &&WithheldChange| change.needs_change(source) && !change.corrects.contains(&source.index);
             change.is_urgent && can_fail && sources.iter().any(repeats)
         })
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{HeldChange, Rollout};
+use super::{Rollout, WithheldChange};
 use crate::ids::{ConfigKey, NamespacePath};
 
 /// The keys that a reader sees in an earlier state.
@@ -43,7 +43,7 @@ impl HeldValues {
 
 impl Rollout {
     /// Describes the last good view plus the paused changes and those that `is_included`.
-    pub fn held_values(&self, is_included: impl Fn(&HeldChange) -> bool) -> HeldValues {
+    pub fn held_values(&self, is_included: impl Fn(&WithheldChange) -> bool) -> HeldValues {
         let mut held = HeldValues::default();
         for change in &self.changes {
             let (path, is_included) = (&change.namespace, change.is_paused() || is_included(change));
@@ -66,7 +66,7 @@ impl Rollout {
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
-        is_included: impl Fn(&HeldChange) -> bool,
+        is_included: impl Fn(&WithheldChange) -> bool,
     ) -> Option<u64> {
         let mut held = None;
         for change in self
@@ -112,16 +112,18 @@ mod tests {
         for mut digits in 0..12_usize.pow(3) {
             let mut rollout = Rollout::default();
             for index in 0..3 {
-                rollout.changes.push(HeldChange {
+                rollout.changes.push(WithheldChange {
                     versions: [(keys[digits / 2 % 2].clone(), index)].into(),
                     state: states[digits / 4 % 3].clone(),
-                    ..HeldChange::new(paths[digits % 2].clone(), index)
+                    ..WithheldChange::new(paths[digits % 2].clone(), index)
                 });
                 digits /= 12;
             }
             assert_eq!(
-                rollout.held_version(&paths[0], &keys[0], HeldChange::is_running),
-                rollout.held_values(HeldChange::is_running).version(&paths[0], &keys[0]),
+                rollout.held_version(&paths[0], &keys[0], WithheldChange::is_running),
+                rollout
+                    .held_values(WithheldChange::is_running)
+                    .version(&paths[0], &keys[0]),
                 "{rollout:?}"
             );
         }

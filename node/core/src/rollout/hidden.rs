@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HeldChange, HeldState, Rollout};
+use super::{HeldState, Rollout, WithheldChange};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 
 impl Rollout {
     /// Like [`Self::find`], but also finds a change whose keys all have a temporary value.
-    pub fn find_unfinished(&self, id: &RequestId) -> Option<&HeldChange> {
+    pub fn find_unfinished(&self, id: &RequestId) -> Option<&WithheldChange> {
         self.unfinished().find(|change| change.has_id(id))
     }
 
     /// Lists the changes that have yet to pass the stages, now or once a temporary change has ended.
-    pub fn unfinished(&self) -> impl Iterator<Item = &HeldChange> {
+    pub fn unfinished(&self) -> impl Iterator<Item = &WithheldChange> {
         let returning = self.covered.iter().filter(|change| !change.hidden_by.is_empty());
         self.changes.iter().chain(returning)
     }
@@ -31,7 +31,7 @@ impl Rollout {
             return batch.clone();
         }
         let indexes = hidden.keys().copied().collect();
-        let remaining = &self.with_needs_met(&self.served() - &indexes) | &self.indexes(HeldChange::is_activation);
+        let remaining = &self.with_needs_met(&self.served() - &indexes) | &self.indexes(WithheldChange::is_activation);
         // A temporary change that needs what it hides cannot be served alone.
         if hidden.values().any(|hiding| hiding.is_disjoint(&remaining)) {
             return batch.clone();
@@ -47,7 +47,7 @@ impl Rollout {
     /// Maps the log index of each hidden change to those of the changes that hide it.
     fn hiding_changes(&self, owner: &NamespacePath) -> BTreeMap<u64, BTreeSet<u64>> {
         // Of the running changes of a key, readers get the newest one in the nearest namespace.
-        let mut on_top = BTreeMap::<&ConfigKey, &HeldChange>::new();
+        let mut on_top = BTreeMap::<&ConfigKey, &WithheldChange>::new();
         for change in self
             .changes
             .iter()

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{HeldChange, HeldState, Rollout};
+use super::{HeldState, Rollout, WithheldChange};
 use crate::ids::{ConfigKey, RequestId};
 use crate::safeguards::RolloutPlan;
 
@@ -10,20 +10,20 @@ const MAX_COVERED_CHANGES: usize = 128;
 
 impl Rollout {
     /// Lists every change that this rollout has not accepted, covered or not.
-    pub fn entries(&self) -> impl Iterator<Item = &HeldChange> {
+    pub fn entries(&self) -> impl Iterator<Item = &WithheldChange> {
         self.changes.iter().chain(&self.covered)
     }
 
-    pub(crate) fn entries_mut(&mut self) -> impl Iterator<Item = &mut HeldChange> {
+    pub(crate) fn entries_mut(&mut self) -> impl Iterator<Item = &mut WithheldChange> {
         self.changes.iter_mut().chain(&mut self.covered)
     }
 
     /// Finds a change by its request, or by the ID that stands for a direct write.
-    pub fn find(&self, id: &RequestId) -> Option<&HeldChange> {
+    pub fn find(&self, id: &RequestId) -> Option<&WithheldChange> {
         self.changes.iter().find(|change| change.has_id(id))
     }
 
-    pub(crate) fn indexes(&self, is_wanted: impl Fn(&HeldChange) -> bool) -> BTreeSet<u64> {
+    pub(crate) fn indexes(&self, is_wanted: impl Fn(&WithheldChange) -> bool) -> BTreeSet<u64> {
         let wanted = self.changes.iter().filter(|change| is_wanted(change));
         wanted.map(|change| change.index).collect()
     }
@@ -36,10 +36,10 @@ impl Rollout {
 
     /// Lists the views that this rollout serves, each as the changes that it leaves out. The first is the last good view,
     /// to which every reader can return.
-    pub fn views(&self) -> Vec<Vec<&HeldChange>> {
-        let paused = self.indexes(HeldChange::is_paused);
+    pub fn views(&self) -> Vec<Vec<&WithheldChange>> {
+        let paused = self.indexes(WithheldChange::is_paused);
         let selected = &paused | &self.running();
-        let activations = self.indexes(HeldChange::is_activation);
+        let activations = self.indexes(WithheldChange::is_activation);
         let mut included = BTreeSet::<BTreeSet<u64>>::new();
         for changes in [BTreeSet::new(), paused, selected] {
             included.extend([&changes | &activations, changes]);
@@ -74,7 +74,7 @@ impl Rollout {
     /// The changes that an abort stops: the one that it names, or else those that have come furthest. It never stops an
     /// activation.
     pub fn changes_to_abort(&self, named: Option<&RequestId>) -> BTreeSet<u64> {
-        let is_wanted = |change: &HeldChange| !change.is_activation() && named.is_none_or(|id| change.has_id(id));
+        let is_wanted = |change: &WithheldChange| !change.is_activation() && named.is_none_or(|id| change.has_id(id));
         if let Some(change) = named.and_then(|id| self.find_unfinished(id))
             && change.is_queued()
             && !change.is_activation()
@@ -167,7 +167,7 @@ impl Rollout {
     pub(crate) fn accept(&mut self, batch: &BTreeSet<u64>, index: u64) {
         self.keep_activations();
         // Readers that have the batch already see no difference.
-        let is_whole_attempt = *batch == self.running() && !self.changes.iter().any(HeldChange::is_paused);
+        let is_whole_attempt = *batch == self.running() && !self.changes.iter().any(WithheldChange::is_paused);
         let finished = self
             .attempt
             .take_if(|attempt| is_whole_attempt && attempt.is_for_everyone);
@@ -203,8 +203,8 @@ impl Rollout {
     /// does not give it to every reader. That is all of it if no reader has had any of its values. Otherwise it is only
     /// those hidden values that have failed, or carry a change which is still withheld, since a request is served whole
     /// where it can be.
-    fn remainder(&self, change: &HeldChange, batch: &BTreeSet<u64>) -> Option<HeldChange> {
-        let is_later = |other: &&HeldChange| other.index > change.index && batch.contains(&other.index);
+    fn remainder(&self, change: &WithheldChange, batch: &BTreeSet<u64>) -> Option<WithheldChange> {
+        let is_later = |other: &&WithheldChange| other.index > change.index && batch.contains(&other.index);
         let later: Vec<_> = self
             .changes
             .iter()
@@ -214,7 +214,7 @@ impl Rollout {
 
         // Two kinds of later change do not count as hiding a value. An urgent change joins others only after their
         // stages have tested them. An accepted direct write is never undone, so it cannot reveal the value.
-        let hides = |other: &HeldChange, key| {
+        let hides = |other: &WithheldChange, key| {
             other.versions.contains_key(key) && !other.is_urgent && other.request_id.is_some()
         };
         let is_untested = !change.is_temporary()
@@ -263,7 +263,7 @@ impl Rollout {
             self.covered.push(entry);
         }
         while self.covered.len() > MAX_COVERED_CHANGES {
-            let importance = |entry: &&HeldChange| (!entry.hidden_by.is_empty(), entry.has_failed());
+            let importance = |entry: &&WithheldChange| (!entry.hidden_by.is_empty(), entry.has_failed());
             let least = self.covered.iter().min_by_key(importance).map(|entry| entry.index);
             self.covered.retain(|entry| Some(entry.index) != least);
         }

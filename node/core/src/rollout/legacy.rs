@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{HeldChange, Rollout};
+use super::{Rollout, WithheldChange};
 
 const MAX_REPLACED_UNPROVEN: usize = 256;
 
@@ -12,7 +12,7 @@ impl Rollout {
         // Readers that have the batch already see no difference.
         let has_reached_everyone =
             *batch == self.running() && self.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
-        let mut kept: Vec<HeldChange> = Vec::new();
+        let mut kept: Vec<WithheldChange> = Vec::new();
         for change in std::mem::take(&mut self.changes) {
             if batch.contains(&change.index) {
                 for earlier in kept.iter_mut().filter(|it| it.namespace == change.namespace) {
@@ -34,7 +34,7 @@ impl Rollout {
         }
         if let Some(finished) = self
             .attempt
-            .take_if(|_| !self.changes.iter().any(HeldChange::is_running))
+            .take_if(|_| !self.changes.iter().any(WithheldChange::is_running))
         {
             self.switched_at = self.switched_at.max(finished.selected_at);
         }

@@ -8,7 +8,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HeldChange, Rollout};
+use super::{Rollout, WithheldChange};
 use crate::ids::{ConfigKey, NamespacePath};
 
 impl Rollout {
@@ -19,12 +19,12 @@ impl Rollout {
 
     /// Finds a withheld change whose value `change` lists or carries, and that `batch` neither includes nor overwrites.
     /// An urgent change waits for none.
-    pub fn unmet_need(&self, change: &HeldChange, batch: &BTreeSet<u64>) -> Option<&HeldChange> {
+    pub fn unmet_need(&self, change: &WithheldChange, batch: &BTreeSet<u64>) -> Option<&WithheldChange> {
         Needs::new(self).find_unmet(change, batch)
     }
 
     /// Maps the log index of each queued change to its [unmet need](Self::unmet_need), if it has one.
-    pub fn unmet_needs(&self, batch: &BTreeSet<u64>) -> BTreeMap<u64, &HeldChange> {
+    pub fn unmet_needs(&self, batch: &BTreeSet<u64>) -> BTreeMap<u64, &WithheldChange> {
         let mut needs = Needs::new(self);
         let queued = self.changes.iter().filter(|change| change.is_queued());
         queued
@@ -35,7 +35,7 @@ impl Rollout {
 
 /// An index of a ledger, which grows as keys are asked for.
 pub(super) struct Needs<'r, 'k> {
-    changes: &'r [HeldChange],
+    changes: &'r [WithheldChange],
     writers: BTreeMap<(&'k NamespacePath, &'k ConfigKey), Writers<'r>>,
     #[cfg(test)]
     checks: usize,
@@ -70,7 +70,7 @@ impl<'r: 'k, 'k> Needs<'r, 'k> {
         }
     }
 
-    fn find_unmet(&mut self, change: &'k HeldChange, batch: &BTreeSet<u64>) -> Option<&'r HeldChange> {
+    fn find_unmet(&mut self, change: &'k WithheldChange, batch: &BTreeSet<u64>) -> Option<&'r WithheldChange> {
         if change.is_urgent {
             return None;
         }
@@ -87,7 +87,7 @@ impl<'r: 'k, 'k> Needs<'r, 'k> {
             let Some((needed, later)) = writers.split_at_publish(*index) else {
                 continue;
             };
-            let overwrites = |other: &&HeldChange| other.index > change.index && batch.contains(&other.index);
+            let overwrites = |other: &&WithheldChange| other.index > change.index && batch.contains(&other.index);
             if !batch.contains(&needed.index) && !later.iter().rev().any(overwrites) {
                 return Some(needed);
             }
@@ -98,14 +98,14 @@ impl<'r: 'k, 'k> Needs<'r, 'k> {
 
 /// The changes that have a value of one key, oldest first.
 struct Writers<'r> {
-    changes: Vec<&'r HeldChange>,
+    changes: Vec<&'r WithheldChange>,
     /// The position in `changes` for each log index that was looked up.
     positions: BTreeMap<u64, Option<usize>>,
 }
 
 impl<'r> Writers<'r> {
-    fn new(ledger: &'r [HeldChange], namespace: &NamespacePath, key: &ConfigKey) -> Self {
-        let writes = |change: &&HeldChange| change.namespace == *namespace && change.versions.contains_key(key);
+    fn new(ledger: &'r [WithheldChange], namespace: &NamespacePath, key: &ConfigKey) -> Self {
+        let writes = |change: &&WithheldChange| change.namespace == *namespace && change.versions.contains_key(key);
         Self {
             changes: ledger.iter().filter(writes).collect(),
             positions: BTreeMap::new(),
@@ -113,9 +113,9 @@ impl<'r> Writers<'r> {
     }
 
     /// Returns the first change that includes the publish at log `index`, and the changes after it.
-    fn split_at_publish(&mut self, index: u64) -> Option<(&'r HeldChange, &[&'r HeldChange])> {
+    fn split_at_publish(&mut self, index: u64) -> Option<(&'r WithheldChange, &[&'r WithheldChange])> {
         let changes = &self.changes;
-        let includes = |change: &&HeldChange| (change.first_index..=change.index).contains(&index);
+        let includes = |change: &&WithheldChange| (change.first_index..=change.index).contains(&index);
         let position = *self
             .positions
             .entry(index)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Attempt, HeldChange, HeldState, Rollout};
+use super::{Attempt, HeldState, Rollout, WithheldChange};
 use crate::ids::Timestamp;
 use crate::safeguards::RolloutPlan;
 
@@ -15,7 +15,7 @@ impl Rollout {
         running.map(|it| it.index).collect()
     }
 
-    pub(crate) fn enqueue(&mut self, change: HeldChange) {
+    pub(crate) fn enqueue(&mut self, change: WithheldChange) {
         // The next publish works on a copy, so spare capacity would never be used.
         self.changes.reserve_exact(1);
         self.changes.push(change);
@@ -169,7 +169,7 @@ impl Rollout {
 }
 
 /// A temporary change must stay by itself to end by itself. In a partly covered one, `bases` would skip an accepted change.
-fn can_merge(change: &HeldChange) -> bool {
+fn can_merge(change: &WithheldChange) -> bool {
     !change.is_running()
         && !change.is_temporary()
         && !change.is_remainder

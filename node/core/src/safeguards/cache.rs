@@ -4,22 +4,22 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::OnceLock;
 
-use super::Safeguards;
+use super::RolloutSettings;
 
 /// A label and what it parses to. It is no part of the settings' value: all caches are equal, and a clone starts empty
 /// because it is usually about to be edited.
 #[derive(Default)]
-pub struct SafeguardsCache(OnceLock<Box<(String, Safeguards)>>);
+pub struct SafeguardsCache(OnceLock<Box<(String, RolloutSettings)>>);
 
 impl SafeguardsCache {
-    pub(crate) fn get(&self, label: &str) -> Safeguards {
+    pub(crate) fn get(&self, label: &str) -> RolloutSettings {
         self.peek(label).into_owned()
     }
 
     /// Like [`Self::get`], without a copy.
-    pub(crate) fn peek(&self, label: &str) -> Cow<'_, Safeguards> {
+    pub(crate) fn peek(&self, label: &str) -> Cow<'_, RolloutSettings> {
         // Before cluster version 3, the label could have any text.
-        let parse = || Safeguards::parse(label).unwrap_or_default();
+        let parse = || RolloutSettings::parse(label).unwrap_or_default();
         let (text, parsed) = &**self.0.get_or_init(|| Box::new((label.to_owned(), parse())));
         if text == label {
             Cow::Borrowed(parsed)

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{DEFAULT_BAKE, HealthRules, ReaderRules, ReaderStageRules, RolloutRules, Safeguards, StageRules};
+use super::{DEFAULT_BAKE, HealthRules, ReaderRules, ReaderStageRules, RolloutRules, RolloutSettings, StageRules};
 use crate::ids::Period;
 use crate::stored_text::{self, StoredText};
 
@@ -58,7 +58,7 @@ pub struct PlannedStage {
     is_for_everyone: bool,
 }
 
-impl Safeguards {
+impl RolloutSettings {
     /// The scope of a ledger that runs all of these settings; `None` if they need no ledger.
     pub fn scope(&self) -> Option<RolloutScope> {
         match (self.rollout.is_some(), !self.rollouts.is_empty()) {
@@ -103,9 +103,9 @@ impl Safeguards {
 
 impl From<ReaderRules> for RolloutPlan {
     fn from(rules: ReaderRules) -> Self {
-        let safeguards = Safeguards {
+        let safeguards = RolloutSettings {
             rollout: Some(rules),
-            ..Safeguards::default()
+            ..RolloutSettings::default()
         };
         safeguards.into_plan(RolloutScope::Readers)
     }

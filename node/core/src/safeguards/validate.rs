@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{PodCount, SAFEGUARDS_LABEL, Safeguards, StageRules};
+use super::{PodCount, RolloutSettings, SAFEGUARDS_LABEL, StageRules};
 use crate::text::is_invisible;
 
 const MAX_STAGE_NAME_BYTES: usize = 63;
@@ -117,8 +117,8 @@ pub(crate) struct UncheckedSafeguards {
 
 impl UncheckedSafeguards {
     /// Rejects unknown members and wrong types.
-    pub(crate) fn parse(&self) -> Result<Safeguards, InvalidSafeguards> {
-        Ok(Safeguards {
+    pub(crate) fn parse(&self) -> Result<RolloutSettings, InvalidSafeguards> {
+        Ok(RolloutSettings {
             rollouts: Shape::Map(&PROJECTION_ROLLOUT).parse("rollouts", &self.rollouts)?,
             watch: WATCH.parse("watch", &self.watch)?,
             rollout: READER_ROLLOUT.parse("rollout", &self.rollout)?,

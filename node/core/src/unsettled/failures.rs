@@ -10,7 +10,7 @@ use crate::cluster_version::Feature;
 use crate::entry::{Version, VersionFailure};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::places::{Edits, Outline, Rules};
-use crate::rollout::HeldChange;
+use crate::rollout::WithheldChange;
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
@@ -252,7 +252,11 @@ impl<V: StateView> History<'_, V> {
     }
 
     /// Returns the last version of `key` that the ledger's entry `change` wrote.
-    pub(crate) fn written_version(&self, change: &HeldChange, key: &ConfigKey) -> Result<Option<Version>, V::Error> {
+    pub(crate) fn written_version(
+        &self,
+        change: &WithheldChange,
+        key: &ConfigKey,
+    ) -> Result<Option<Version>, V::Error> {
         let namespace = &change.namespace;
         let Some(base) = change.bases.get(key) else {
             return Ok(None);

@@ -8,8 +8,8 @@ use crate::digest::Digest;
 use crate::entry::{Origin, Version, VersionOutcomes};
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::ConfigNamespace;
-use crate::publish_request::Terms;
-use crate::rollout::HeldChange;
+use crate::publish_request::PublishingOptions;
+use crate::rollout::WithheldChange;
 use crate::state::StateView;
 
 /// What one change has made of a key. The default is the state before the key's first version.
@@ -109,7 +109,7 @@ struct Row {
 /// What rules ask about the request behind a version. A request can have thousands of keys, so it is not loaded for each.
 #[derive(Clone, Copy)]
 pub(crate) struct RequestSummary {
-    pub(crate) terms: Terms,
+    pub(crate) terms: PublishingOptions,
     /// Log index of its submission.
     pub(crate) submitted: Option<u64>,
     /// The end of the undo window that it was approved with.
@@ -343,7 +343,7 @@ impl<'v, V: StateView> History<'v, V> {
         &mut self,
         namespace: &NamespacePath,
         key: &ConfigKey,
-        omitted: &[&HeldChange],
+        omitted: &[&WithheldChange],
     ) -> Result<Vec<(u64, Layer)>, V::Error> {
         let is_staged = |index: u64| omitted.iter().any(|change| change.index == index);
         let mut uncovered = Vec::new();
@@ -459,7 +459,7 @@ impl<'v, V: StateView> History<'v, V> {
 }
 
 /// If `change` wrote `layer`, returns the version that the key had before it.
-fn version_beneath(change: &HeldChange, namespace: &NamespacePath, key: &ConfigKey, layer: &Layer) -> Option<u64> {
+fn version_beneath(change: &WithheldChange, namespace: &NamespacePath, key: &ConfigKey, layer: &Layer) -> Option<u64> {
     if !change.overlaps(namespace, layer.index, layer.index) {
         return None;
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::History;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::rollout::{HeldChange, HeldState, Rollout};
+use crate::rollout::{HeldState, Rollout, WithheldChange};
 use crate::state::StateView;
 
 impl Rollout {
@@ -13,7 +13,7 @@ impl Rollout {
     pub(crate) fn uncover<V: StateView>(
         &mut self,
         history: &mut History<'_, V>,
-        change: &HeldChange,
+        change: &WithheldChange,
     ) -> Result<Option<ConfigKey>, V::Error> {
         let namespace = &change.namespace;
         let mut lost = None;
@@ -48,7 +48,7 @@ impl Rollout {
     pub(crate) fn forget_replaced_temporaries<V: StateView>(
         &mut self,
         history: &mut History<'_, V>,
-        accepted: &HeldChange,
+        accepted: &WithheldChange,
     ) -> Result<(), V::Error> {
         if accepted.is_temporary() || self.entries().all(|entry| entry.hidden_by.is_empty()) {
             return Ok(());
@@ -87,13 +87,13 @@ impl Rollout {
     pub(crate) fn give_up<V: StateView>(
         &mut self,
         history: &mut History<'_, V>,
-        change: &HeldChange,
+        change: &WithheldChange,
         index: u64,
     ) -> Result<(), V::Error> {
-        let is_same = |own: &HeldChange| change.overlaps(&own.namespace, own.first_index, own.index);
+        let is_same = |own: &WithheldChange| change.overlaps(&own.namespace, own.first_index, own.index);
         self.covered.retain(|own| !(own.is_remainder && is_same(own)));
         if !self.entries().any(is_same) {
-            self.changes.push(HeldChange {
+            self.changes.push(WithheldChange {
                 state: HeldState::Queued,
                 deployed_to: None,
                 ..change.clone()

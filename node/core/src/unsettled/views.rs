@@ -7,7 +7,7 @@ use super::{History, Layer, Unsettled, Withheld};
 use crate::entry::Origin;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
-use crate::rollout::HeldChange;
+use crate::rollout::WithheldChange;
 use crate::state::StateView;
 
 /// Up to this many changes, every combination of them is listed.
@@ -18,7 +18,7 @@ const MAX_COMBINED_CHANGES: usize = 4;
 pub struct View<'a> {
     /// The namespaces that provide values, nearest first.
     pub providers: Vec<&'a NamespacePath>,
-    pub omitted: Vec<&'a HeldChange>,
+    pub omitted: Vec<&'a WithheldChange>,
 }
 
 /// Lists the non-empty sets of `changes` that may end, smallest first. Of many changes, it lists each alone and each with

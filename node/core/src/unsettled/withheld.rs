@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::{Unsettled, rollouts_around};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::ConfigNamespace;
-use crate::rollout::HeldChange;
+use crate::rollout::WithheldChange;
 use crate::state::StateView;
 
 /// The changes that any of several rollouts has not accepted, each listed once.
@@ -35,15 +35,15 @@ impl Withheld {
     /// Like [`Self::by`], without the entries that `is_exempt`.
     pub(crate) fn by_except<'n>(
         namespaces: impl IntoIterator<Item = &'n Arc<ConfigNamespace>>,
-        is_exempt: impl Fn(&HeldChange) -> bool,
+        is_exempt: impl Fn(&WithheldChange) -> bool,
     ) -> Self {
-        let mut found = BTreeMap::<_, (&NamespacePath, &HeldChange)>::new();
-        let id = |change: &HeldChange| (change.index, change.first_index);
-        let rank = |change: &HeldChange| {
+        let mut found = BTreeMap::<_, (&NamespacePath, &WithheldChange)>::new();
+        let id = |change: &WithheldChange| (change.index, change.first_index);
+        let rank = |change: &WithheldChange| {
             let has_keys = !(change.versions.is_empty() && change.finals.is_empty());
             (!change.is_remainder, change.has_failed(), has_keys)
         };
-        let mut previous: &[HeldChange] = &[];
+        let mut previous: &[WithheldChange] = &[];
         for namespace in namespaces {
             let Some(rollout) = namespace.active_rollout() else {
                 continue;
@@ -71,7 +71,7 @@ impl Withheld {
         withheld
     }
 
-    fn push(&mut self, owner: &NamespacePath, change: &HeldChange) {
+    fn push(&mut self, owner: &NamespacePath, change: &WithheldChange) {
         let unsettled = Arc::new(Unsettled::in_rollout(owner, change));
         let source = self.sources.entry(change.namespace.clone()).or_default();
         if change.is_merged() {
@@ -138,9 +138,9 @@ mod tests {
         let mut withheld = Withheld::default();
         for (source, first_index, index) in [(0, 2, 2), (1, 3, 3), (0, 1, 4), (0, 4, 4), (0, 2, 6), (1, 5, 8)] {
             let path: &NamespacePath = &paths[source];
-            let change = HeldChange {
+            let change = WithheldChange {
                 first_index,
-                ..HeldChange::new(path.clone(), index)
+                ..WithheldChange::new(path.clone(), index)
             };
             withheld.push(path, &change);
         }

@@ -16,7 +16,7 @@ use confman_core::proposal::{
     AuthenticatedReview, Command, DeclareNamespace, InitialiseCluster, Precondition, Proposal, PutEntry, PutNamespace,
     RegisterStampKey, Review, ReviewRequest, WithdrawCause, WithdrawRequest,
 };
-use confman_core::publish_request::{Decision, Operation, RequestSpec, Terms};
+use confman_core::publish_request::{Decision, Operation, PublishingOptions, RequestSpec};
 use confman_core::stamp::{GovernanceStatement, ReviewStatement, Signed, StampKeyStatement, StampedUser, Statement};
 use confman_core::value::ConfigValue;
 use confman_core::webhook::{SecretSource, TargetName, WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl};
@@ -172,7 +172,7 @@ pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
         to_version: None,
         draft: None,
         more: Vec::new(),
-        terms: Terms::default(),
+        terms: PublishingOptions::default(),
         expected_revision: None,
         amends: None,
         reverts: None,

@@ -6,7 +6,7 @@ use confman_core::backlog::{MAX_QUEUED_CHANGES, MAX_QUEUED_VALUES, MAX_STANDBY_C
 use confman_core::ids::StandbyName;
 use confman_core::proposal::Command;
 use confman_core::publish_request::RequestSpec;
-use confman_core::rollout::{HeldChange, HeldState, Rollout};
+use confman_core::rollout::{HeldState, Rollout, WithheldChange};
 use confman_core::state::Change;
 use confman_testing::builders::{key, path, put_entry_command, request_id, spec, workflow};
 use confman_testing::world::World;
@@ -23,7 +23,7 @@ fn with_queue(owner: &str, source: &str, changes: usize, keys: usize) -> World {
         ..Rollout::default()
     };
     for index in (0..).take(changes) {
-        let mut change = HeldChange::new(path(source), index);
+        let mut change = WithheldChange::new(path(source), index);
         change.versions = (0..keys)
             .map(|number| (key(&format!("k{index}-{number}")), 0))
             .collect();

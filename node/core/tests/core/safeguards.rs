@@ -3,7 +3,7 @@
 use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, DeclareNamespace, FailedRollout, UndoRollout};
-use confman_core::safeguards::{SAFEGUARDS_LABEL, Safeguards};
+use confman_core::safeguards::{RolloutSettings, SAFEGUARDS_LABEL};
 use confman_testing::builders::{path, result_label, settings, spec, workflow};
 use confman_testing::world::World;
 use serde_json::{Value, json};
@@ -31,7 +31,7 @@ fn declaration(world: &World, by: &str, safeguards: Option<&Value>) -> DeclareNa
     world.declaration_with_settings(by, "/payments", "payments", settings_with(safeguards))
 }
 
-fn in_force(world: &World) -> Safeguards {
+fn in_force(world: &World) -> RolloutSettings {
     world.namespace("/payments").expect("it exists").settings.safeguards()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use confman_core::ids::{ConfigKey, Period, StandbyName, Timestamp};
-use confman_core::publish_request::Terms;
+use confman_core::publish_request::PublishingOptions;
 use confman_core::pull_request::{Manifest, ManifestTerms};
 use confman_core::value::{ConfigValue, ValueError};
 use serde_json::{Value as Json, json};
@@ -132,7 +132,7 @@ impl<'a> Spec<'a> {
         let period = |value: &Json| Period::parse(value.as_str()?).ok();
         let time = |value: &Json| Timestamp::parse(value.as_str()?).ok();
         let label = |value: &Json| StandbyName::parse(value.as_str()?).ok();
-        let request = Terms {
+        let request = PublishingOptions {
             undo_window: self.field("undoWindow", "a period such as 1h", period)?,
             auto_undo: flag("autoUndo")?,
             publish_at: self.field("publishAt", "a time such as YYYY-MM-DDThh:mm:ssZ", time)?,

@@ -15,7 +15,7 @@ use confman_core::proposal::{
     AuthenticatedReview, Command, DeleteEntry, InitialiseCluster, OpenRequest, Precondition, PutEntry, PutNamespace,
     Review, ReviewRequest,
 };
-use confman_core::publish_request::{Operation, PublishRequest, RequestSpec, Terms};
+use confman_core::publish_request::{Operation, PublishRequest, PublishingOptions, RequestSpec};
 use confman_core::value::ConfigValue;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
@@ -138,7 +138,7 @@ pub(super) fn open_request((namespace, key): KeyPath, value: &str) -> Command {
             to_version: None,
             draft: None,
             more: Vec::new(),
-            terms: Terms::default(),
+            terms: PublishingOptions::default(),
             expected_revision: None,
             amends: None,
             reverts: None,

@@ -15,7 +15,7 @@ use confman_core::namespace::ConfigNamespace;
 use confman_core::places::{Edits, Fate};
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::request_names::RequestNames;
-use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped, was_untested};
+use confman_core::rollout::{HeldState, Rollout, WithheldChange, was_skipped, was_untested};
 use confman_core::safeguards::RolloutScope;
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
@@ -240,7 +240,7 @@ fn is_skipped_everywhere(view: &SnapshotView<'_>, source: &NamespacePath, index:
 
 /// Returns `true` if no change is queued or running.
 pub(super) fn is_idle(rollout: &Rollout) -> bool {
-    rollout.changes.iter().all(HeldChange::has_failed)
+    rollout.changes.iter().all(WithheldChange::has_failed)
 }
 
 /// Describes the first blocked rollout that gets the values of `source` and `counts`.
@@ -340,7 +340,7 @@ fn has_parts(value: &ConfigValue) -> bool {
     has_lines || value.value_type() == ValueType::Json
 }
 
-fn state_of(rollout: &Rollout, change: &HeldChange) -> DeliveryState {
+fn state_of(rollout: &Rollout, change: &WithheldChange) -> DeliveryState {
     let is_covered = rollout.changes.iter().all(|listed| listed.index != change.index);
     let is_in_stage = rollout.attempt.as_ref().is_some_and(|attempt| attempt.stage.is_some());
     match change.state {
@@ -357,7 +357,7 @@ fn state_of(rollout: &Rollout, change: &HeldChange) -> DeliveryState {
 pub(super) fn of_entry(
     owner: &ConfigNamespace,
     rollout: &Rollout,
-    change: &HeldChange,
+    change: &WithheldChange,
     names: &dyn RequestNames,
 ) -> DeliveryView {
     let mut delivery = plain(state_of(rollout, change));

@@ -17,7 +17,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::assess_approval;
-use confman_core::rollout::{HeldChange, HeldState, Rollout};
+use confman_core::rollout::{HeldState, Rollout, WithheldChange};
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
@@ -191,7 +191,7 @@ impl Collector<'_, '_> {
         &mut self,
         owner: &ConfigNamespace,
         rollout: &Rollout,
-        change: &HeldChange,
+        change: &WithheldChange,
     ) -> Result<NowItem, ReadError> {
         let kind = if change.has_failed() {
             NowKind::Failure
@@ -240,8 +240,8 @@ impl Collector<'_, '_> {
         item: &mut NowItem,
         owner: &ConfigNamespace,
         rollout: &Rollout,
-        change: &HeldChange,
-        fix: Option<&HeldChange>,
+        change: &WithheldChange,
+        fix: Option<&WithheldChange>,
     ) -> Result<(), ReadError> {
         if needs_promotion(owner, rollout, change) {
             let promotion = self.finder.way_forward(self.view, owner, change)?;
@@ -366,7 +366,7 @@ impl Collector<'_, '_> {
 }
 
 /// Returns whether `change` moves on only if a reviewer promotes it.
-fn needs_promotion(owner: &ConfigNamespace, rollout: &Rollout, change: &HeldChange) -> bool {
+fn needs_promotion(owner: &ConfigNamespace, rollout: &Rollout, change: &WithheldChange) -> bool {
     // The operator moves only the rollouts of `ConfigNamespace` objects.
     let has_operator = owner.claim.is_some();
     if change.is_running() {

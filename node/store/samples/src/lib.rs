@@ -28,8 +28,8 @@ use confman_core::outcome::Outcome;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, Review, ReviewRequest};
 use confman_core::publish_request::{
-    Decision, GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec,
-    RequestState, Requirements, SettingsChange, SettingsScope, Step, StepKind, Subject, Terms, UndoRecord,
+    Decision, GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, PublishingOptions, RequestObject,
+    RequestSpec, RequestState, Requirements, SettingsChange, SettingsScope, Step, StepKind, Subject, UndoRecord,
 };
 use confman_core::review_rules::ReviewRules;
 use confman_core::safeguards::SafeguardsCache;
@@ -199,7 +199,7 @@ fn spec() -> RequestSpec {
         to_version: Some(3),
         draft: Some(digest(10)),
         more: Vec::new(),
-        terms: Terms::default(),
+        terms: PublishingOptions::default(),
         expected_revision: None,
         amends: None,
         reverts: None,
@@ -244,12 +244,12 @@ pub fn change_set_request() -> PublishRequest {
     }
 }
 
-fn terms() -> Terms {
-    Terms {
+fn terms() -> PublishingOptions {
+    PublishingOptions {
         undo_window: Some(Period::from_secs(5400)),
         auto_undo: true,
         publish_at: Some(time(9)),
-        ..Terms::default()
+        ..PublishingOptions::default()
     }
 }
 
@@ -359,7 +359,7 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         is_sensitive: true,
         waits_for_publisher: true,
         key_states: Vec::new(),
-        terms: Terms::default(),
+        terms: PublishingOptions::default(),
         is_held: false,
         undone: None,
         inheritance: None,
@@ -406,7 +406,7 @@ pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
             contributors: BTreeSet::new(),
             set_size: None,
             set_position: None,
-            terms: Terms::default(),
+            terms: PublishingOptions::default(),
             pull_request: None,
         }),
         comment: Some("more patience".to_owned()),
@@ -681,8 +681,8 @@ fn selected_pod() -> confman_core::rollout::SelectedPod {
 
 /// A namespace whose rollout has a failed change and a running one.
 pub fn namespace_with_rollout() -> ConfigNamespace {
-    use confman_core::rollout::{Attempt, HeldChange, HeldState, Promotion, Rollout};
-    let change = |index, state| HeldChange {
+    use confman_core::rollout::{Attempt, HeldState, Promotion, Rollout, WithheldChange};
+    let change = |index, state| WithheldChange {
         index,
         first_index: index,
         namespace: path("/teams"),
@@ -692,7 +692,7 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
         is_undo: false,
         is_urgent: false,
         state,
-        ..HeldChange::new(confman_core::ids::NamespacePath::root(), index)
+        ..WithheldChange::new(confman_core::ids::NamespacePath::root(), index)
     };
 
     let rollout = Rollout {

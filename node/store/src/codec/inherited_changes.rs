@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use confman_core::canonical_json::canonical_json;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
-use confman_core::rollout::{HeldChange, Rollout};
+use confman_core::rollout::{Rollout, WithheldChange};
 
 use super::namespace::body_without_rollout;
 use super::proto::DocumentBody;
@@ -18,7 +18,7 @@ const TYPICAL_CHANGE_BYTES: usize = 256;
 
 /// The last encoded form of each inherited change, by log index.
 #[derive(Default)]
-pub(crate) struct InheritedChanges(BTreeMap<u64, (HeldChange, String)>);
+pub(crate) struct InheritedChanges(BTreeMap<u64, (WithheldChange, String)>);
 
 impl InheritedChanges {
     /// Returns the same bytes as [`encode`].
@@ -63,7 +63,7 @@ impl InheritedChanges {
         Some(json)
     }
 
-    fn change_json(&mut self, change: &HeldChange) -> &str {
+    fn change_json(&mut self, change: &WithheldChange) -> &str {
         let serialize = || (change.clone(), canonical_json(change));
         let known = self.0.entry(change.index).or_insert_with(serialize);
         if known.0 != *change {
@@ -91,7 +91,7 @@ mod tests {
             (22, HeldState::Paused),
         ] {
             let mut namespace = samples::namespace_with_rollout();
-            let own = HeldChange::new(namespace.path.clone(), index);
+            let own = WithheldChange::new(namespace.path.clone(), index);
             let rollout = Arc::make_mut(namespace.rollout.as_mut().expect("a rollout"));
             rollout.blocked = Some(CHANGES_MEMBER.to_owned());
             rollout.changes[0].versions.insert(samples::key("größe"), 1);

@@ -2,8 +2,8 @@
 
 use confman_core::ids::{Period, RequestId, Timestamp};
 use confman_core::publish_request::{
-    GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step,
-    StepKind, Subject, Terms,
+    GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, PublishingOptions, RequestObject, RequestSpec,
+    RequestState, Step, StepKind, Subject,
 };
 
 use super::document::decode_optional_json;
@@ -29,8 +29,8 @@ tags!(
 
 impl TermsBody {
     /// Returns `None` for empty terms, so that the encoding of records without terms does not change.
-    pub(super) fn from_terms(terms: Terms) -> Option<Self> {
-        let Terms {
+    pub(super) fn from_terms(terms: PublishingOptions) -> Option<Self> {
+        let PublishingOptions {
             undo_window,
             auto_undo,
             publish_at,
@@ -50,9 +50,9 @@ impl TermsBody {
         })
     }
 
-    pub(super) fn decode_terms(body: Option<Self>) -> Result<Terms, CodecError> {
+    pub(super) fn decode_terms(body: Option<Self>) -> Result<PublishingOptions, CodecError> {
         let body = body.unwrap_or_default();
-        Ok(Terms {
+        Ok(PublishingOptions {
             undo_window: body.undo_window.map(Period::from_secs),
             auto_undo: body.auto_undo,
             publish_at: body.publish_at.map(decode_time),

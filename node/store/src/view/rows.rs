@@ -417,7 +417,7 @@ mod tests {
     use confman_core::principal::{Actor, Principal};
     use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest};
     use confman_core::publish_request::RequestState;
-    use confman_core::rollout::{HeldChange, Rollout};
+    use confman_core::rollout::{Rollout, WithheldChange};
     use confman_core::state::Change;
     use confman_core::unsettled::History;
     use confman_store_samples::{
@@ -566,7 +566,7 @@ mod tests {
                 request_id: None,
                 ..version("/a", "K", number, "v")
             };
-            rollout.changes.push(HeldChange::for_direct_write(&edit));
+            rollout.changes.push(WithheldChange::for_direct_write(&edit));
             changes.push(Change::PutVersion(Box::new(edit)));
         }
         changes.push(Change::PutNamespace(Box::new(ConfigNamespace {

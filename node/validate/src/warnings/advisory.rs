@@ -6,7 +6,7 @@ use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriti
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SOAK_LABEL, effective_workflow, iter_lineage};
 use confman_core::publish_request::PublishRequest;
-use confman_core::rollout::{HeldChange, Rollout};
+use confman_core::rollout::{Rollout, WithheldChange};
 use confman_core::setting_name::Naming;
 use confman_core::snapshot::{Snapshot, inheritance_layers, iter_ancestry, lineage};
 use confman_core::value::{ConfigValue, ValueType};
@@ -259,7 +259,7 @@ pub fn may_warn_about_write<V: Snapshot>(
 
 fn has_failed_change(namespace: &ConfigNamespace) -> bool {
     let mut changes = namespace.active_rollout().into_iter().flat_map(Rollout::entries);
-    changes.any(HeldChange::has_failed)
+    changes.any(WithheldChange::has_failed)
 }
 
 /// Warns if no rollout or watch can trigger `autoUndo`, or if the undo window expires while the change is still

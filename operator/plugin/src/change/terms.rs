@@ -1,7 +1,7 @@
 //! Command-line options for a request's terms: its undo window, schedule, urgency, expiry and standby name.
 
 use confman_api::ids::{Period, StandbyName, Timestamp};
-use confman_api::publish_request::Terms;
+use confman_api::publish_request::PublishingOptions;
 use serde_json::{Value, json};
 
 /// The publishing options of a request, which reviewers approve together with its values.
@@ -45,8 +45,8 @@ impl TermOptions {
     }
 
     /// Fills in the terms that were not given from `earlier`, except for a time that has passed.
-    pub(crate) fn or(self, earlier: Terms) -> Terms {
-        Terms {
+    pub(crate) fn or(self, earlier: PublishingOptions) -> PublishingOptions {
+        PublishingOptions {
             undo_window: self.undo_window.or(earlier.undo_window),
             auto_undo: self.auto_undo || earlier.auto_undo,
             publish_at: self.publish_at.or(earlier.publish_at.filter(|time| *time > now())),
@@ -63,7 +63,7 @@ impl TermOptions {
     }
 }
 
-impl From<TermOptions> for Terms {
+impl From<TermOptions> for PublishingOptions {
     fn from(options: TermOptions) -> Self {
         Self {
             undo_window: options.undo_window,
@@ -77,8 +77,8 @@ impl From<TermOptions> for Terms {
     }
 }
 
-impl From<Terms> for TermOptions {
-    fn from(terms: Terms) -> Self {
+impl From<PublishingOptions> for TermOptions {
+    fn from(terms: PublishingOptions) -> Self {
         Self {
             undo_window: terms.undo_window,
             auto_undo: terms.auto_undo,

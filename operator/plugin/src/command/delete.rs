@@ -6,7 +6,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::client::Precondition;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::RequestSpec;
-use confman_api::publish_request::Terms;
+use confman_api::publish_request::PublishingOptions;
 use confman_api::value::ConfigValue;
 use serde_json::json;
 
@@ -230,7 +230,7 @@ fn require_own_key(view: &EffectiveView, key: &ConfigKey) -> Result<(), Failure>
 
 /// Refuses options such as `--publish-at` for a deletion that can take effect at once.
 fn check_no_request_options(args: &ChangeSetArgs) -> Result<(), Failure> {
-    if Terms::from(args.terms) != Terms::default() || args.wait.wait.is_some() {
+    if PublishingOptions::from(args.terms) != PublishingOptions::default() || args.wait.wait.is_some() {
         return Err(FailureKind::Usage
             .with_message("--wait and the publishing options apply only to keys; leave them out, or use --all"));
     }

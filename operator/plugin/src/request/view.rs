@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use confman_api::delivery::DeliveryState;
 use confman_api::internal::RequestState;
 use confman_api::names::request_name;
-use confman_api::publish_request::{PublishRequestItem, PublishRequestView, Terms};
+use confman_api::publish_request::{PublishRequestItem, PublishRequestView, PublishingOptions};
 use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED, PublishRequest, PublishRequestStatus};
 use confman_translate::{request_spec, terms};
@@ -44,7 +44,7 @@ pub(crate) struct RequestView {
     /// co-authors, while the nodes know all contributors.
     co_authors: (&'static str, String),
     reason: Option<String>,
-    terms: Terms,
+    terms: PublishingOptions,
     approvals: String,
     approval_details: ApprovalDetails,
     impact: Option<String>,
@@ -160,7 +160,7 @@ impl RequestView {
 }
 
 /// Spells out what an approval allows beyond publishing the values once.
-fn consequences(terms: Terms) -> Vec<String> {
+fn consequences(terms: PublishingOptions) -> Vec<String> {
     let urgent = "urgent: it goes ahead of other changes, soaks only briefly, and may pass a freeze";
     let limit = terms
         .expires_after

@@ -7,7 +7,7 @@ use std::time::Duration;
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::internal::{ManagedKeys, RequestState};
 use confman_api::projection::CompareResponse;
-use confman_crds::{ConfigSet, ConfigSetStatus, Projection, PublishRequest, Terms};
+use confman_crds::{ConfigSet, ConfigSetStatus, Projection, PublishRequest, PublishingOptions};
 use confman_translate::FieldError;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -187,7 +187,7 @@ impl Observed {
 
     /// Whether both the spec and its last edit ask for values that expire or wait on standby.
     pub(super) fn is_temporary(&self) -> bool {
-        let ends = |terms: Terms| terms.expires_after.is_some() || terms.standby.is_some();
+        let ends = |terms: PublishingOptions| terms.expires_after.is_some() || terms.standby.is_some();
         let spec = &self.set.spec;
         ends(spec.terms()) && spec.edit.as_ref().is_some_and(|edit| ends(edit.terms()))
     }

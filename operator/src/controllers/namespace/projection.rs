@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use confman_api::client::OperatorClient;
 use confman_api::projection::OmittedKey;
-use confman_api::safeguards::Safeguards;
+use confman_api::safeguards::RolloutSettings;
 use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::standing::accepted_projections;
@@ -178,7 +178,7 @@ fn has_stage(object: &ConfigNamespace, name: &str) -> bool {
 }
 
 /// Like `has_stage`, for the settings that the nodes have accepted.
-fn has_accepted_stage(safeguards: &Safeguards, name: &str) -> bool {
+fn has_accepted_stage(safeguards: &RolloutSettings, name: &str) -> bool {
     let plan = safeguards.scope().map(|scope| safeguards.clone().into_plan(scope));
     let mut stages = safeguards.rollouts.values().flat_map(|rollout| &rollout.stages);
     plan.is_some_and(|plan| plan.has_restart_stage()) || stages.any(|stage| stage.config_map == name)

@@ -6,7 +6,7 @@ use confman_core::audit::AuditEvent;
 use confman_core::cluster::NEWEST_VERSION;
 use confman_core::ids::Period;
 use confman_core::proposal::{ActivateStandby, Command, PublishHeld};
-use confman_core::publish_request::{Decision, Terms};
+use confman_core::publish_request::{Decision, PublishingOptions};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_testing::builders::{caller, request_id, seconds, value};
 use confman_testing::seeds::first_seed;
@@ -21,10 +21,10 @@ use super::{
 };
 use crate::{PUBLISHED, assert_valid, export, is_event, other_digest, set, verify_lines};
 
-fn undoable() -> Terms {
-    Terms {
+fn undoable() -> PublishingOptions {
+    PublishingOptions {
         undo_window: Some(Period::from_secs(3600)),
-        ..Terms::default()
+        ..PublishingOptions::default()
     }
 }
 
@@ -123,7 +123,7 @@ fn value_that_was_ended_while_covered_does_not_return() {
 #[test]
 fn request_follows_an_undone_one() {
     let mut world = start();
-    submit(&mut world, "p", BOTH, "3", Terms::default());
+    submit(&mut world, "p", BOTH, "3", PublishingOptions::default());
     approved(&mut world, "q", &["rate"], "2", undoable());
     undo(&mut world, "q");
     world.approve("bob", "p").expect("an approval");
@@ -145,7 +145,7 @@ fn activation_over_unfinished_change_has_the_approved_value() {
     let declaration = world.declaration_with_settings("root", "/payments", "payments", settings);
     world.apply_declaration(&declaration).expect("a rollout");
     approved(&mut world, "s", &["rate"], "0", standby());
-    approved(&mut world, "p", &["rate"], "2", Terms::default());
+    approved(&mut world, "p", &["rate"], "2", PublishingOptions::default());
     let id = activate(&mut world, "s");
     assert_eq!(marks(&world), [1]);
     let (lines, other) = (valid_export(&world, 3), other_digest());

@@ -3,7 +3,7 @@
 use confman_core::ids::Period;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, ResetTime};
-use confman_core::publish_request::{Decision, Terms};
+use confman_core::publish_request::{Decision, PublishingOptions};
 use confman_testing::alter::rechained;
 use confman_testing::builders::{caller, result_label, seconds};
 use confman_testing::world::World;
@@ -16,9 +16,9 @@ const WRONG: i64 = 30 * 86_400;
 /// `before` was published at the right time; `during` and `temporary` were published a month ahead.
 fn ahead() -> World {
     let mut world = start();
-    let undoable = Terms {
+    let undoable = PublishingOptions {
         undo_window: Some(Period::from_secs(600)),
-        ..Terms::default()
+        ..PublishingOptions::default()
     };
     approved(&mut world, "before", &["one"], "1", undoable);
     world.now = seconds(WRONG);

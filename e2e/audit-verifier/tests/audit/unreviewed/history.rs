@@ -6,7 +6,7 @@ use confman_core::cluster::{ClusterGovernance, NEWEST_VERSION};
 use confman_core::ids::{Period, StandbyName};
 use confman_core::namespace::{Channels, Governance, PublishMode, Workflow};
 use confman_core::proposal::{ActivateStandby, Command, GovernCluster, PublishHeld};
-use confman_core::publish_request::{Decision, RequestSpec, Terms};
+use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_core::stamp::GovernanceStatement;
 use confman_testing::builders::{
     KEY, UNREVIEWED, caller, governance, http_review_command, initialise_at, put_entry_command, request_id, seconds,
@@ -27,7 +27,7 @@ const NO_APPROVERS: Workflow = Workflow {
 /// A number names a request, counting back from the latest.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Step {
-    Submit(&'static str, Terms),
+    Submit(&'static str, PublishingOptions),
     Review(&'static str, usize, Decision),
     Activate(&'static str, usize),
     /// Sets the workflow of `/payments`, and the publisher that it has besides a machine.
@@ -43,15 +43,15 @@ pub(crate) struct History {
     pub(super) steps: Vec<Step>,
 }
 
-pub(super) fn expiring() -> Terms {
-    Terms {
+pub(super) fn expiring() -> PublishingOptions {
+    PublishingOptions {
         expires_after: Some(Period::from_secs(60)),
-        ..Terms::default()
+        ..PublishingOptions::default()
     }
 }
 
-pub(super) fn standby() -> Terms {
-    Terms {
+pub(super) fn standby() -> PublishingOptions {
+    PublishingOptions {
         standby: Some(StandbyName::parse("off").expect("a name")),
         available_for: Some(Period::from_secs(1000)),
         ..expiring()
@@ -70,11 +70,11 @@ pub(crate) fn any_history() -> impl Strategy<Value = History> {
             "system:serviceaccount:ci:bot",
         ])
     };
-    let undoable = Terms {
+    let undoable = PublishingOptions {
         undo_window: Some(Period::from_secs(600)),
-        ..Terms::default()
+        ..PublishingOptions::default()
     };
-    let terms = select(vec![Terms::default(), undoable, expiring(), standby()]);
+    let terms = select(vec![PublishingOptions::default(), undoable, expiring(), standby()]);
     let decision = select(vec![
         Decision::Approve,
         Decision::Publish,

@@ -12,7 +12,7 @@ use crate::digest::Digest;
 use crate::entry::{ConfigEntry, EntryMeta};
 use crate::identity::Identity;
 use crate::ids::{ConfigKey, RequestId, Timestamp};
-use crate::namespace::{ConfigNamespace, Ledger, NamespaceSettings};
+use crate::namespace::{ConfigNamespace, NamespaceSettings, UsedPullRequests};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{ClusterChange, PublishRequest, SettingsChange};
@@ -285,7 +285,7 @@ fn follow_source<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,
     settings: &NamespaceSettings,
-) -> (Option<Timestamp>, Option<Arc<Ledger>>) {
+) -> (Option<Timestamp>, Option<Arc<UsedPullRequests>>) {
     let [before, after] = [&namespace.settings, settings].map(|it| it.governance.review_rules.pull_requests.as_ref());
     let Some(after) = after.filter(|after| before.is_none_or(|before| !before.has_same_files(after))) else {
         return (None, namespace.pull_request_ledger.clone());
@@ -297,9 +297,9 @@ fn follow_source<V: StateView>(
     if before.is_some_and(|before| before.has_same_branch(after)) {
         return (None, namespace.pull_request_ledger.clone());
     }
-    let ledger = Ledger {
+    let ledger = UsedPullRequests {
         enabled_at,
-        ..Ledger::default()
+        ..UsedPullRequests::default()
     };
     (enabled_at, Some(Arc::new(ledger)))
 }

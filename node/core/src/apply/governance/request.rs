@@ -20,7 +20,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::RecoverAdmins;
 use crate::publish_request::{
-    GovernanceChange, PublishRequest, RequestState, Requirements, SettingsScope, Subject, Terms,
+    GovernanceChange, PublishRequest, PublishingOptions, RequestState, Requirements, SettingsScope, Subject,
 };
 use crate::reviewers::new_admins;
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
@@ -110,7 +110,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
         is_sensitive: false,
         waits_for_publisher: false,
         key_states: Vec::new(),
-        terms: Terms::default(),
+        terms: PublishingOptions::default(),
         is_held: false,
         undone: None,
         inheritance: None,

@@ -30,7 +30,7 @@ use crate::namespace::{
 };
 use crate::outcome::Rejection;
 use crate::review_rules::InvalidRule;
-use crate::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, Safeguards, validate_label};
+use crate::safeguards::{MAX_SAFEGUARDS_BYTES, RolloutSettings, SAFEGUARDS_LABEL, validate_label};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 use crate::webhook::WebhookTarget;
@@ -139,11 +139,14 @@ fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
 }
 
 /// The rollout safeguards in `settings`. Empty before cluster version 3, when the safeguards label had no meaning.
-pub(crate) fn effective_safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
-    if context.has(Feature::Safeguards) {
+pub(crate) fn effective_safeguards<V: StateView>(
+    context: &Context<'_, V>,
+    settings: &NamespaceSettings,
+) -> RolloutSettings {
+    if context.has(Feature::RolloutSettings) {
         settings.safeguards()
     } else {
-        Safeguards::default()
+        RolloutSettings::default()
     }
 }
 
@@ -164,11 +167,11 @@ fn check_labels<V: StateView>(context: &Context<'_, V>, labels: &BTreeMap<String
                 .map(drop)
                 .map_err(|detail| Refusal::invalid_field("labels", detail));
         }
-        if context.has(Feature::Safeguards) && name == SAFEGUARDS_LABEL {
+        if context.has(Feature::RolloutSettings) && name == SAFEGUARDS_LABEL {
             check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
             let invalid =
                 |error| Refusal::invalid_field("labels", stored_text::label_describes_no_rollouts(name, &error));
-            return Safeguards::parse(value).map(drop).map_err(invalid);
+            return RolloutSettings::parse(value).map(drop).map_err(invalid);
         }
         check_length("labels", Some(name), NamespaceSettings::MAX_LABEL_NAME_BYTES)?;
         Ok(check_length(

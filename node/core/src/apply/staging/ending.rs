@@ -9,7 +9,7 @@ use crate::cluster_version::Feature;
 use crate::deploy::{DeployRecord, written_together};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::Command;
-use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout};
+use crate::rollout::{HeldState, Rollout, WithheldChange, governing_rollout};
 use crate::safeguards::RolloutScope;
 use crate::state::{Change, StateView};
 use crate::stored_text;
@@ -22,7 +22,7 @@ pub(super) fn find_ended_change<V: StateView>(
     context: &Context<'_, V>,
     command: &Command,
     rows: &[Change],
-) -> ApplyResult<Option<HeldChange>, V> {
+) -> ApplyResult<Option<WithheldChange>, V> {
     if let Command::UndoWrite(undo) = command
         && !rows.is_empty()
     {
@@ -44,12 +44,12 @@ pub(super) fn find_ended_change<V: StateView>(
             .undone
             .as_ref()
             .filter(|undone| undone.position == context.position)?;
-        HeldChange::for_request(request)
+        WithheldChange::for_request(request)
     }))
 }
 
 pub(super) struct Ending<'a> {
-    pub(super) ended: &'a HeldChange,
+    pub(super) ended: &'a WithheldChange,
     /// The versions that the ending writes. There are none for the keys that a later change covers.
     pub(super) restore: &'a Publish<'a>,
 }
@@ -148,7 +148,7 @@ impl Ending<'_> {
     /// another running change from the stages so far.
     fn forget(&self, rollout: &mut Rollout, index: u64) -> bool {
         let ended = self.ended;
-        let is_ended = |entry: &HeldChange| entry.index == ended.index && !entry.is_merged();
+        let is_ended = |entry: &WithheldChange| entry.index == ended.index && !entry.is_merged();
         let state = rollout
             .entries()
             .find(|entry| is_ended(entry))
@@ -168,7 +168,7 @@ impl Ending<'_> {
         // An urgent change has hidden nothing that still needs testing: it runs beside other changes only if they have
         // passed the stages, or are urgent too.
         let is_hidden =
-            |entry: &HeldChange| entry.is_running() && entry.index < ended.index && entry.shares_key_with(ended);
+            |entry: &WithheldChange| entry.is_running() && entry.index < ended.index && entry.shares_key_with(ended);
         state == Some(HeldState::Running) && !ended.is_urgent && rollout.changes.iter().any(is_hidden)
     }
 

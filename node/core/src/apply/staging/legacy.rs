@@ -11,7 +11,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::proposal::Command;
 use crate::publish_request::{PublishRequest, RequestState, StepKind};
-use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout, waits_for_ancestor};
+use crate::rollout::{HeldState, Rollout, WithheldChange, governing_rollout, waits_for_ancestor};
 use crate::state::{Change, StateView};
 use crate::unsettled::rollouts_around;
 
@@ -157,7 +157,7 @@ fn follow_settings<V: StateView>(context: &Context<'_, V>, namespace: &mut Confi
 fn inherited_changes<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,
-) -> ApplyResult<Vec<HeldChange>, V> {
+) -> ApplyResult<Vec<WithheldChange>, V> {
     let (path, lineage) = (&namespace.path, context.lineage(&namespace.path)?);
     let ancestors = iter_lineage(&lineage).filter(|it| it.path != *path);
     let Some((_, rollout)) = governing_rollout([namespace].into_iter().chain(ancestors)) else {
@@ -170,7 +170,7 @@ fn inherited_changes<V: StateView>(
     let changes = rollout.changes.into_iter();
     let inherited = changes.filter(|it| it.namespace == *path || path.is_below(&it.namespace));
     let state = || HeldState::Queued;
-    Ok(inherited.map(|it| HeldChange { state: state(), ..it }).collect())
+    Ok(inherited.map(|it| WithheldChange { state: state(), ..it }).collect())
 }
 
 /// Lists the namespaces whose rollouts hold back a change in `source`: its own, and those that inherit from it.
@@ -194,7 +194,7 @@ fn find_targets<V: StateView>(
 
 /// What one log entry changes in one namespace.
 struct Publish {
-    change: HeldChange,
+    change: WithheldChange,
     /// Log index of the publish that this one undoes.
     undoes: Option<u64>,
     /// The keys that Spring may merge with an override instead of replacing them.
@@ -213,7 +213,7 @@ impl Publish {
     ) -> ApplyResult<Self, V> {
         let index = context.position.index;
         let mut publish = Self {
-            change: HeldChange::new(source.clone(), index),
+            change: WithheldChange::new(source.clone(), index),
             undoes: None,
             merged_keys: BTreeSet::new(),
             relates_keys,
@@ -267,13 +267,13 @@ impl Publish {
         rollout: &mut Rollout,
     ) -> ApplyResult<(), V> {
         let index = context.position.index;
-        let is_undone = |it: &HeldChange| Some(it.index) == self.undoes && it.first_index == it.index;
+        let is_undone = |it: &WithheldChange| Some(it.index) == self.undoes && it.first_index == it.index;
         if let Some(position) = rollout.changes.iter().position(is_undone) {
             self.cancel(rollout, position, index);
             return Ok(());
         }
         let mut change = self.change.clone();
-        let held_keys: BTreeSet<_> = rollout.changes.iter().flat_map(HeldChange::keys).collect();
+        let held_keys: BTreeSet<_> = rollout.changes.iter().flat_map(WithheldChange::keys).collect();
         // Removing an override must not reveal a value that an ancestor's rollout withholds.
         let source = context.lineage(&change.namespace)?;
         let mut is_visible = !change.finals.is_empty() || governing_rollout(iter_lineage(&source)).is_some();
@@ -311,7 +311,7 @@ impl Publish {
             return Ok(());
         }
         let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
-        let is_served = |it: &HeldChange| it.index == index || it.is_paused() || (is_baking && it.is_running());
+        let is_served = |it: &WithheldChange| it.index == index || it.is_paused() || (is_baking && it.is_running());
         let is_valid = !self.relates_keys || rollout.changes.iter().all(is_served);
         let is_gated = waits_for_ancestor(iter_lineage(&context.lineage(source)?), source, (index, index)).is_some();
         if let Some(rules) = namespace
@@ -388,7 +388,7 @@ pub(in crate::apply) fn upgrade_ledgers<V: StateView>(view: &V) -> Result<Vec<Ch
                 .as_ref()
                 .filter(|_| !kinds.contains_key(&change.index))
             {
-                let published = view.request(id)?.as_ref().and_then(HeldChange::for_request);
+                let published = view.request(id)?.as_ref().and_then(WithheldChange::for_request);
                 // The entry of an undo has the ID of the request too.
                 let published = published.filter(|published| published.index == change.index);
                 kinds.insert(change.index, published.and_then(|published| published.temporary));

@@ -9,7 +9,7 @@ use crate::cluster_version::Feature;
 use crate::entry::Version;
 use crate::ids::ConfigKey;
 use crate::publish_request::PublishRequest;
-use crate::rollout::HeldChange;
+use crate::rollout::WithheldChange;
 use crate::state::StateView;
 use crate::unsettled::{Carried, History, Stack, Withheld};
 
@@ -19,7 +19,7 @@ pub(super) fn find_needs<V: StateView>(
     history: &mut History<'_, V>,
     withheld: &Withheld,
     request: &PublishRequest,
-    entry: &mut HeldChange,
+    entry: &mut WithheldChange,
 ) -> Result<(), V::Error> {
     let tells_fixes_apart = context.has(Feature::LastingFailures);
     if withheld.changes().is_empty() || (request.is_urgent() && !tells_fixes_apart) {
@@ -70,7 +70,7 @@ pub(super) fn find_need_of_write<V: StateView>(
     written: &Version,
 ) -> Result<Option<(ConfigKey, u64)>, V::Error> {
     let (namespace, key) = (&written.namespace, &written.key);
-    let is_served = |change: &HeldChange| {
+    let is_served = |change: &WithheldChange| {
         (change.is_running() || change.is_paused())
             && change.namespace == *namespace
             && change.versions.contains_key(key)
@@ -81,7 +81,7 @@ pub(super) fn find_need_of_write<V: StateView>(
         .filter(|unsettled| is_served(&unsettled.change));
     let Some(oldest) = served.next() else { return Ok(None) };
     let newest = served.next_back().unwrap_or(oldest);
-    let base = |change: &HeldChange| change.bases.get(key).copied().unwrap_or(0);
+    let base = |change: &WithheldChange| change.bases.get(key).copied().unwrap_or(0);
     let stack = Stack {
         unsettled: vec![(
             history.at(namespace, key, base(&newest.change) + 1)?,

@@ -11,7 +11,7 @@ use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::{Command, PublishDeploy};
-use crate::rollout::{HeldChange, Rollout, governing_rollout};
+use crate::rollout::{Rollout, WithheldChange, governing_rollout};
 use crate::safeguards::RolloutScope;
 use crate::state::{Change, StateView};
 use crate::unsettled::{History, Stack, Withheld};
@@ -19,7 +19,7 @@ use crate::verdict::ValidatedViews;
 
 /// What one log entry writes in one namespace.
 pub(super) struct Publish<'a> {
-    pub(super) change: HeldChange,
+    pub(super) change: WithheldChange,
     /// The namespace whose rollout applies where the change is published.
     governor: Option<NamespacePath>,
     /// The keys that reach a descendant despite its override, because they are final or Spring may merge them.
@@ -51,7 +51,7 @@ impl<'a> Publish<'a> {
         let index = context.position.index;
         let lineage = context.lineage(source)?;
         let mut publish = Self {
-            change: HeldChange::new(source.clone(), index),
+            change: WithheldChange::new(source.clone(), index),
             governor: governing_rollout(iter_lineage(&lineage)).map(|(owner, _)| owner.path.clone()),
             unshielded_keys: BTreeSet::new(),
             repeats: BTreeSet::new(),
@@ -80,7 +80,8 @@ impl<'a> Publish<'a> {
                     .unshielded_keys
                     .extend(entry.meta.is_final.then(|| entry.key.clone()));
             } else if let Change::PutRequest(request) = row
-                && let Some(published) = HeldChange::for_request(request).filter(|published| published.index == index)
+                && let Some(published) =
+                    WithheldChange::for_request(request).filter(|published| published.index == index)
             {
                 publish.change.request_id = published.request_id;
                 publish.change.is_urgent = published.is_urgent;
@@ -140,7 +141,7 @@ impl<'a> Publish<'a> {
         }
 
         let reach = self.reach(context, history, owner, rollout)?;
-        let mut change = HeldChange {
+        let mut change = WithheldChange {
             hidden_by: reach.hidden_by,
             ..self.change.clone()
         };
@@ -283,7 +284,7 @@ impl<'a> Publish<'a> {
 
     /// Starts an urgent change in its own namespace without waiting for the operator, unless it is invalid by itself.
     fn start_if_urgent<V: StateView>(&self, context: &Context<'_, V>, owner: &ConfigNamespace, rollout: &mut Rollout) {
-        let HeldChange { index, namespace, .. } = &self.change;
+        let WithheldChange { index, namespace, .. } = &self.change;
         let is_valid = self.change.is_activation() || !self.conflicts_in(namespace);
         if self.change.is_urgent
             && is_valid
@@ -313,7 +314,7 @@ fn accept_at_once<V: StateView>(
     context: &Context<'_, V>,
     history: &mut History<'_, V>,
     rollout: &mut Rollout,
-    change: &HeldChange,
+    change: &WithheldChange,
 ) -> ApplyResult<(), V> {
     rollout.changes.push(change.clone());
     rollout.accept(&BTreeSet::from([change.index]), change.index);

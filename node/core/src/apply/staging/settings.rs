@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::unsettled::check_rollout_can_go;
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
-use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout};
+use crate::rollout::{HeldState, Rollout, WithheldChange, governing_rollout};
 use crate::safeguards::RolloutScope;
 use crate::state::StateView;
 
@@ -120,7 +120,7 @@ fn with_withheld_above<V: StateView>(
             && (change.namespace == *path
                 || (path.is_below(&change.namespace) && namespace.rolls_out_inherited(rollout.scope)))
         {
-            rollout.changes.push(HeldChange {
+            rollout.changes.push(WithheldChange {
                 state: HeldState::Queued,
                 deployed_to: None,
                 ..change.clone()

@@ -6,7 +6,7 @@ use crate::apply::journal::Journal;
 use crate::apply::refusal::Refusal;
 use crate::apply::steps::new_step;
 use crate::ids::Period;
-use crate::publish_request::{PublishRequest, Requirements, StepKind, TemporaryState, Terms};
+use crate::publish_request::{PublishRequest, PublishingOptions, Requirements, StepKind, TemporaryState};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 use crate::verdict::Verdict;
@@ -44,7 +44,7 @@ pub(crate) fn publish_activation<V: StateView>(
         requested_by: publisher.principal().clone(),
         steps: [&submission].into_iter().chain(standby.approvals()).cloned().collect(),
         resubmits: None,
-        terms: Terms {
+        terms: PublishingOptions {
             expires_after: Some(period),
             available_for: None,
             ..standby.terms

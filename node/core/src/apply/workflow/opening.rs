@@ -27,7 +27,7 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{effective_workflow, is_authorized, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::publish_request::Terms;
+use crate::publish_request::PublishingOptions;
 use crate::publish_request::{
     KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Requirements, StepKind,
     Subject, spec_digest,
@@ -494,7 +494,7 @@ fn validate_changes<V: StateView>(
 ) -> ApplyResult<Option<Effect>, V> {
     check_key_count(submission.lineage, changed_keys(keys).count())?;
     // The namespace's `autoUndo` is no reason to reject a request that did not ask for it.
-    let terms = Terms {
+    let terms = PublishingOptions {
         auto_undo: submission.spec.terms.auto_undo,
         ..terms::with_defaults(submission.spec.terms, submission.lineage, false)
     };

@@ -5,11 +5,11 @@ use crate::hold::Hold;
 use crate::ids::{Period, Timestamp};
 use crate::namespace::{SOAK_LABEL, effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
-use crate::publish_request::Terms;
+use crate::publish_request::PublishingOptions;
 
 /// Fills in the namespace's default undo window and `autoUndo`. An undo window of zero opts out of both, and a request
 /// that `has_secrets` gets no automatic undo by default, which could bring back a revoked credential.
-pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage, has_secrets: bool) -> Terms {
+pub(crate) fn with_defaults(requested: PublishingOptions, lineage: &Lineage, has_secrets: bool) -> PublishingOptions {
     let workflow = effective_workflow(iter_lineage(lineage));
     let default = workflow
         .default_undo_window
@@ -17,21 +17,21 @@ pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage, has_secrets: bo
     let automatic = workflow.auto_undo_window();
     let undo_window = requested.undo_window.or(default).or(automatic);
     let undo_window = undo_window.filter(|window| *window > Period::ZERO);
-    Terms {
+    PublishingOptions {
         undo_window,
         auto_undo: requested.auto_undo || (automatic.is_some() && undo_window.is_some() && !has_secrets),
         expires_after: requested
             .expires_after
-            .or(requested.standby.map(|_| Terms::DEFAULT_ACTIVATION)),
+            .or(requested.standby.map(|_| PublishingOptions::DEFAULT_ACTIVATION)),
         available_for: requested
             .available_for
-            .or(requested.standby.map(|_| Terms::DEFAULT_AVAILABILITY)),
+            .or(requested.standby.map(|_| PublishingOptions::DEFAULT_AVAILABILITY)),
         ..requested
     }
 }
 
 /// Rejects terms that the workflow or rollout of the first namespace of `lineage` cannot honour.
-pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
+pub(crate) fn check_terms(terms: PublishingOptions, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
     check_temporary_terms(terms)?;
     let workflow = effective_workflow(iter_lineage(lineage));
     let longest = workflow.effective_max_undo_window();
@@ -78,10 +78,10 @@ pub(crate) fn reject_hold(hold: Option<Hold<'_>>) -> Result<(), Rejection> {
     })
 }
 
-fn check_temporary_terms(terms: Terms) -> Result<(), Rejection> {
+fn check_temporary_terms(terms: PublishingOptions) -> Result<(), Rejection> {
     for (field, period, longest) in [
-        ("expiresAfter", terms.expires_after, Terms::MAX_EXPIRY),
-        ("availableFor", terms.available_for, Terms::MAX_AVAILABILITY),
+        ("expiresAfter", terms.expires_after, PublishingOptions::MAX_EXPIRY),
+        ("availableFor", terms.available_for, PublishingOptions::MAX_AVAILABILITY),
     ] {
         if let Some(period) = period.filter(|it| *it == Period::ZERO || *it > longest) {
             return Err(invalid_field(field, format!("{period} given; give 1s to {longest}")));

@@ -8,19 +8,23 @@ use proptest::test_runner::TestRunner;
 
 use super::Needs;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::rollout::{HeldChange, Rollout};
+use crate::rollout::{Rollout, WithheldChange};
 
 fn key(number: u64) -> ConfigKey {
     ConfigKey::parse(&format!("k{number}")).expect("a key")
 }
 
 /// The rule under which released versions wrote their logs.
-fn naive_unmet_need<'r>(rollout: &'r Rollout, change: &HeldChange, batch: &BTreeSet<u64>) -> Option<&'r HeldChange> {
+fn naive_unmet_need<'r>(
+    rollout: &'r Rollout,
+    change: &WithheldChange,
+    batch: &BTreeSet<u64>,
+) -> Option<&'r WithheldChange> {
     if change.is_urgent {
         return None;
     }
     change.needs.iter().find_map(|(key, index)| {
-        let writes = |other: &&HeldChange| other.namespace == change.namespace && other.versions.contains_key(key);
+        let writes = |other: &&WithheldChange| other.namespace == change.namespace && other.versions.contains_key(key);
         let mut same_key = rollout.changes.iter().filter(writes);
         let needed = same_key.find(|other| other.overlaps(&change.namespace, *index, *index))?;
         let is_overwritten = same_key.any(|later| later.index > change.index && batch.contains(&later.index));
@@ -50,7 +54,7 @@ fn batches_agree_with_the_naive_rule() {
         let (mut rollout, mut batch) = (Rollout::default(), BTreeSet::new());
         for (index, (kind, keys, needs, membership)) in (10_u64..).zip(entries) {
             let namespace = NamespacePath::parse(if kind == 0 { "/a" } else { "/a/b" }).expect("a path");
-            rollout.changes.push(HeldChange {
+            rollout.changes.push(WithheldChange {
                 is_urgent: kind == 1,
                 first_index: if kind == 2 { index - 3 } else { index },
                 versions: keys.into_iter().map(|number| (key(number), 1)).collect(),
@@ -58,7 +62,7 @@ fn batches_agree_with_the_naive_rule() {
                     .into_iter()
                     .map(|(number, age)| (key(number), index - age))
                     .collect(),
-                ..HeldChange::new(namespace, index)
+                ..WithheldChange::new(namespace, index)
             });
             batch.extend((membership > 0).then_some(index));
         }
@@ -80,10 +84,10 @@ fn batches_agree_with_the_naive_rule() {
 fn queued_edits_of_one_file_check_no_need_twice() {
     let mut rollout = Rollout::default();
     for index in 1..=60 {
-        rollout.changes.push(HeldChange {
+        rollout.changes.push(WithheldChange {
             versions: [(key(0), index)].into(),
             needs: (1..index).map(|earlier| (key(0), earlier)).collect(),
-            ..HeldChange::new(NamespacePath::root(), index)
+            ..WithheldChange::new(NamespacePath::root(), index)
         });
     }
     // Without the first edit, each of the others is dropped at its first need.

@@ -14,7 +14,7 @@ use confman_core::ids::{LogPosition, Period, StandbyName};
 use confman_core::namespace::Workflow;
 use confman_core::namespace::{Freeze, Governance};
 use confman_core::proposal::{ActivateStandby, Command, OpenRequest, Proposal, PublishHeld};
-use confman_core::publish_request::{Decision, RequestSpec, Terms};
+use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_core::state::Change;
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{
@@ -40,15 +40,15 @@ enum Kind {
 }
 
 impl Kind {
-    fn terms(self) -> Terms {
+    fn terms(self) -> PublishingOptions {
         let is_standby = self == Self::UrgentStandby;
-        Terms {
+        PublishingOptions {
             undo_window: (self == Self::Undoable).then_some(Period::from_secs(60)),
             urgent: is_standby || self == Self::Urgent,
             expires_after: (is_standby || self == Self::Expiring).then_some(Period::from_secs(1)),
             standby: StandbyName::parse("off").ok().filter(|_| is_standby),
             available_for: is_standby.then_some(Period::from_secs(LAST_SECOND)),
-            ..Terms::default()
+            ..PublishingOptions::default()
         }
     }
 }

@@ -12,7 +12,7 @@ use confman_core::ids::{LogPosition, Period};
 use confman_core::namespace::{Freeze, Governance};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, FailedRollout, OpenRequest, Proposal, PublishHeld, UndoRollout};
-use confman_core::publish_request::{Decision, RequestSpec, Terms};
+use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_testing::builders::{
     caller, governance, http_review_command, path, proposal, put_namespace_command, request_id, seconds, settings,
     spec, value, workflow,
@@ -212,11 +212,11 @@ impl SystemUnderTest {
                 actor: caller("ada"),
                 namespace: path("/payments"),
                 spec: RequestSpec {
-                    terms: Terms {
+                    terms: PublishingOptions {
                         undo_window: undo.map(|_| Period::from_secs(UNDO_SECONDS)),
                         auto_undo: undo == Some(true),
                         publish_at: scheduled.then(|| seconds(PUBLISH_AT)),
-                        ..Terms::default()
+                        ..PublishingOptions::default()
                     },
                     ..spec("/payments", "rate", &self.ids.len().to_string())
                 },

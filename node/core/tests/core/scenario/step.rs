@@ -22,7 +22,7 @@ use confman_core::proposal::{
     RecoverCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep,
     SubmitRequest, UndoRollout,
 };
-use confman_core::publish_request::{Decision, Operation, Subject, Terms};
+use confman_core::publish_request::{Decision, Operation, PublishingOptions, Subject};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
@@ -92,8 +92,8 @@ impl<'a> Step<'a> {
     }
 
     /// `undo=1h auto-undo publish-at=SECONDS urgent expires=1h standby=NAME available=7d`
-    pub(super) fn terms(&self) -> Terms {
-        Terms {
+    pub(super) fn terms(&self) -> PublishingOptions {
+        PublishingOptions {
             undo_window: self.period("undo"),
             auto_undo: self.has("auto-undo"),
             publish_at: self.time("publish-at"),

@@ -6,7 +6,7 @@ use confman_api::deploy::FileContent;
 use confman_core::deploy::withheld_from_config_maps;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::rollout::{HeldChange, HeldValues};
+use confman_core::rollout::{HeldValues, WithheldChange};
 use confman_core::snapshot::lineage;
 use confman_core::state::StateView;
 use confman_core::unsettled::{History, Withheld};
@@ -97,7 +97,7 @@ impl ServedView<'_> {
         if served.temporary.is_none() {
             return Ok(None);
         }
-        let is_included = |change: &HeldChange| change.is_paused() || self.changes.contains(&change.index);
+        let is_included = |change: &WithheldChange| change.is_paused() || self.changes.contains(&change.index);
         let included = stack.unsettled.iter().find(|(layer, unsettled)| {
             layer.original < served.original && layer.temporary.is_none() && is_included(&unsettled.change)
         });

@@ -20,7 +20,7 @@ use confman_core::proposal::{
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, RequestState};
 use confman_core::reviewers::{assess_approval, count_approvals};
-use confman_core::rollout::{HeldChange, HeldState, governing_rollout};
+use confman_core::rollout::{HeldState, WithheldChange, governing_rollout};
 use confman_core::snapshot::iter_ancestry;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
@@ -173,7 +173,7 @@ impl ActionFinder {
         &self,
         view: &SnapshotView<'_>,
         owner: &ConfigNamespace,
-        change: &HeldChange,
+        change: &WithheldChange,
     ) -> Offer {
         let request = change
             .request_id
@@ -193,7 +193,7 @@ impl ActionFinder {
     }
 
     /// Returns a way to take back `change` that was found for another rollout, and holds for all of them.
-    pub(in crate::http::routes) fn known_way_back(&self, change: &HeldChange) -> Option<ActionView> {
+    pub(in crate::http::routes) fn known_way_back(&self, change: &WithheldChange) -> Option<ActionView> {
         let id = change.request_id.as_ref()?;
         let undo = self.undos.borrow().get(id).cloned().flatten();
         let revert = self
@@ -209,7 +209,7 @@ impl ActionFinder {
         &self,
         view: &SnapshotView<'_>,
         owner: &ConfigNamespace,
-        change: &HeldChange,
+        change: &WithheldChange,
     ) -> Offer {
         let has_fix = owner
             .rollout_or_watch()
@@ -386,7 +386,13 @@ impl ActionFinder {
         Ok((revert.state != RequestState::Superseded).then_some(revert))
     }
 
-    fn decide(&self, view: &SnapshotView<'_>, owner: &ConfigNamespace, change: &HeldChange, kind: ActionKind) -> Offer {
+    fn decide(
+        &self,
+        view: &SnapshotView<'_>,
+        owner: &ConfigNamespace,
+        change: &WithheldChange,
+        kind: ActionKind,
+    ) -> Offer {
         let path = &owner.path;
         let Some(rollout) = owner
             .rollout_or_watch()
@@ -473,7 +479,7 @@ fn may_wait_in_rollout(
 ) -> Result<bool, ReadError> {
     let path = &revert.namespace;
     let keys: BTreeSet<_> = revert.keys().collect();
-    let is_in_the_way = |change: &HeldChange| {
+    let is_in_the_way = |change: &WithheldChange| {
         let is_other = change.namespace == *path && change.request_id.as_ref() != Some(&reverted.id);
         is_other && !change.has_failed() && change.bases.keys().any(|key| keys.contains(key))
     };

@@ -10,7 +10,7 @@ use confman_core::outcome::Rejection;
 use confman_core::places::{Edits, Fate};
 use confman_core::publish_request::{KeyChange, Operation, PublishRequest, RequestState, RequestedChange};
 use confman_core::request_names::RequestNames as _;
-use confman_core::rollout::HeldChange;
+use confman_core::rollout::WithheldChange;
 use confman_core::state::StateView as _;
 use confman_core::text::is_file;
 use confman_core::unsettled::{History, Layer, Withheld};
@@ -319,7 +319,7 @@ impl Planner<'_, '_, '_> {
         let outcomes = self.history.outcomes(self.namespace, change.key)?;
         let records_failures = self.gate.view.has(Feature::LastingFailures)?;
         // A change that was stopped only for carrying the request has no failure of its own, and is fine without it.
-        let is_only_stopped = |layer: &Layer, stopped: &HeldChange| {
+        let is_only_stopped = |layer: &Layer, stopped: &WithheldChange| {
             let carries_request = own_index.is_some_and(|index| stopped.needs.contains(&(change.key.clone(), index)));
             records_failures && carries_request && outcomes.failure_of(layer.original).is_none()
         };

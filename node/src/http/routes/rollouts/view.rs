@@ -10,7 +10,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::namespace::{ConfigNamespace, effective_workflow, inheritance_chain, iter_lineage};
 use confman_core::request_names::RequestNames;
-use confman_core::rollout::{Attempt, HeldChange, HeldState, Rollout, direct_write_id, waits_for_ancestor};
+use confman_core::rollout::{Attempt, HeldState, Rollout, WithheldChange, direct_write_id, waits_for_ancestor};
 use confman_core::safeguards::{RolloutPlan, RolloutScope};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{History, Unsettled};
@@ -97,7 +97,7 @@ pub(super) fn load(
     });
     let batches = rollout.batches(iter_lineage(&lineage), false);
     let next = batches.first().filter(|batch| rollout.can_start(batch));
-    let is_next = |change: &HeldChange| next.is_some_and(|batch| batch.contains(&change.index));
+    let is_next = |change: &WithheldChange| next.is_some_and(|batch| batch.contains(&change.index));
 
     Ok(Some(RolloutState {
         enabled_at: rollout.enabled_at.unwrap_or(0),
@@ -142,7 +142,7 @@ pub(super) fn load(
     }))
 }
 
-fn waits_only_for_its_turn(lineage: &[Arc<ConfigNamespace>], change: &HeldChange) -> bool {
+fn waits_only_for_its_turn(lineage: &[Arc<ConfigNamespace>], change: &WithheldChange) -> bool {
     let range = (change.first_index, change.index);
     change.state == HeldState::Queued && waits_for_ancestor(iter_lineage(lineage), &change.namespace, range).is_none()
 }
@@ -205,8 +205,8 @@ fn covered_views(
 /// Says what keeps the queued `change` from starting, apart from the running attempt.
 fn explain_wait(
     lineage: &[Arc<ConfigNamespace>],
-    change: &HeldChange,
-    unmet_need: Option<&HeldChange>,
+    change: &WithheldChange,
+    unmet_need: Option<&WithheldChange>,
     names: &dyn RequestNames,
 ) -> Option<String> {
     let own = &lineage.first()?.path;
@@ -259,8 +259,8 @@ fn change_view(
     state: &SnapshotView<'_>,
     lineage: &[Arc<ConfigNamespace>],
     rollout: &Rollout,
-    change: &HeldChange,
-    unmet_need: Option<&HeldChange>,
+    change: &WithheldChange,
+    unmet_need: Option<&WithheldChange>,
 ) -> Result<RolloutChangeView, ReadError> {
     let request = change
         .request_id
@@ -307,7 +307,7 @@ fn change_view(
 fn automatic_undo(
     state: &SnapshotView<'_>,
     lineage: &[Arc<ConfigNamespace>],
-    change: &HeldChange,
+    change: &WithheldChange,
 ) -> Result<Option<AutomaticUndo>, ReadError> {
     let index = change.index;
     let target = if let Some(id) = &change.request_id {

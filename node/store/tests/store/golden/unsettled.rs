@@ -8,7 +8,7 @@ use confman_core::entry::ConfigEntry;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, DecideRollout, RolloutDecision, UndoWrite};
-use confman_core::rollout::{HeldChange, HeldState, TemporaryKind};
+use confman_core::rollout::{HeldState, TemporaryKind, WithheldChange};
 use confman_core::verdict::Verdict;
 use confman_store_samples::{
     audit_event, cluster_record, key, namespace_with_rollout, path, proposal, request_id, version,
@@ -71,10 +71,10 @@ fn check_version_6(golden: &mut Golden) {
 
     let mut namespace = namespace_with_rollout();
     let rollout = Arc::make_mut(namespace.rollout.as_mut().expect("a rollout"));
-    rollout.changes.push(HeldChange {
+    rollout.changes.push(WithheldChange {
         needs: [(key("limit"), 4)].into(),
         corrects: [4].into(),
-        ..HeldChange::new(path(PAYMENTS), 11)
+        ..WithheldChange::new(path(PAYMENTS), 11)
     });
     golden.check("fix", &namespace);
 }
@@ -82,19 +82,19 @@ fn check_version_6(golden: &mut Golden) {
 fn namespace_with_ledger() -> ConfigNamespace {
     let mut namespace = namespace_with_rollout();
     let rollout = Arc::make_mut(namespace.rollout.as_mut().expect("a rollout"));
-    rollout.covered.push(HeldChange {
+    rollout.covered.push(WithheldChange {
         state: HeldState::Failed("the canary crashes".to_owned()),
         temporary: Some(TemporaryKind::Expiring),
         bases: BTreeMap::from([(key("limit"), 1)]).into(),
         needs: [(key("limit"), 3)].into(),
         hidden_by: [6].into(),
         failed_at: Some(5),
-        ..HeldChange::new(path(PAYMENTS), 4)
+        ..WithheldChange::new(path(PAYMENTS), 4)
     });
-    let activation = HeldChange {
+    let activation = WithheldChange {
         temporary: Some(TemporaryKind::Activation),
         kept_by: rollout.attempt.clone().map(Box::new),
-        ..HeldChange::new(path(PAYMENTS), 11)
+        ..WithheldChange::new(path(PAYMENTS), 11)
     };
     rollout.changes.push(activation);
     rollout.promotion.as_mut().expect("a promotion").login = Some(Actor::new(Principal::user("bob")));

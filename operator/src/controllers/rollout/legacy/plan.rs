@@ -8,7 +8,7 @@ use crate::controllers::rollout::model::facts::STALLED_POLL_INTERVAL;
 use crate::controllers::rollout::plan::config_maps::to_problem;
 use confman_api::ids::Period;
 use confman_api::projection::{Projection as Files, Publication};
-use confman_api::publish_request::Terms;
+use confman_api::publish_request::PublishingOptions;
 use confman_crds::{DeliveryState, GoodContent, RolloutStatus, StageStatus, WorkloadRef};
 
 use super::history::History;
@@ -85,7 +85,7 @@ fn plan_stages(
         .publications
         .iter()
         .any(is_urgent)
-        .then_some(Terms::URGENT_SOAK);
+        .then_some(PublishingOptions::URGENT_SOAK);
 
     let mut stages = status.stages.clone();
     let is_halted = stages.iter().any(|stage| stage.failure.is_some() && is_behind(stage));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use confman_api::ids::{NamespacePath, Period};
-use confman_api::publish_request::Terms;
+use confman_api::publish_request::PublishingOptions;
 use confman_api::rollout::{AttemptView, RolloutResult, RolloutStep};
 use confman_api::safeguards::DEFAULT_SOAK;
 use jiff::SignedDuration;
@@ -112,7 +112,7 @@ impl<'a> Pass<'a> {
         // A pod that has held up one stage would hold up each later one too.
         let has_waited = self.own.overdue_attempt == Some(self.own.attempt);
         let limit = if has_waited {
-            to_duration(Terms::URGENT_SOAK)
+            to_duration(PublishingOptions::URGENT_SOAK)
         } else {
             MAX_ACTIVATION_WAIT
         };
@@ -363,7 +363,7 @@ impl<'a> Pass<'a> {
             });
         let soak = soaks.max().unwrap_or(Period::ZERO);
         if attempt.is_urgent {
-            soak.min(Terms::URGENT_SOAK)
+            soak.min(PublishingOptions::URGENT_SOAK)
         } else {
             soak
         }

@@ -20,8 +20,8 @@ use confman_core::outcome::Rejection;
 use confman_core::proposal::{
     ActivateStandby, Command, DecideRollout, FailedRollout, MoveRollout, RolloutDecision, RolloutStep, UndoRollout,
 };
-use confman_core::publish_request::{Decision, Terms};
-use confman_core::rollout::{Attempt, Batch, HeldChange, HeldState, Rollout};
+use confman_core::publish_request::{Decision, PublishingOptions};
+use confman_core::rollout::{Attempt, Batch, HeldState, Rollout, WithheldChange};
 use confman_core::safeguards::RolloutPlan;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
@@ -134,12 +134,12 @@ impl Nodes {
         let id = format!("pr-{}", self.index + 2);
         let is_activation = how == Publish::Activation;
         let mut spec = builders::spec(if how == Publish::InParent { "teams" } else { "shop" }, key, value);
-        spec.terms = Terms {
+        spec.terms = PublishingOptions {
             undo_window: Some(HOUR),
             auto_undo: how != Publish::WithoutAutoUndo,
             urgent: how == Publish::Urgent,
             standby: is_activation.then(|| StandbyName::parse(key).expect("a name")),
-            ..Terms::default()
+            ..PublishingOptions::default()
         };
         self.apply(Command::SubmitRequest(self.core.submission("ada", &id, spec)))
             .expect("a submission");
@@ -262,7 +262,7 @@ impl Nodes {
         }
         let record = self.readers.entry(address).or_default();
         *record = (self.core.now, selected.map_or(record.1, |attempt| attempt.id));
-        let is_served = |change: &&HeldChange| {
+        let is_served = |change: &&WithheldChange| {
             let is_kept = change.kept_by.as_deref().is_some_and(selects);
             is_kept || !self.ledger.scope.has_readers() || (selected.is_some() && change.is_running())
         };
@@ -304,7 +304,7 @@ impl Nodes {
             content_revision: own_revision.max(parent_revision),
             scope: ledger.scope,
             can_start: !batch.is_empty(),
-            starts_activation: next.clone().any(HeldChange::is_activation),
+            starts_activation: next.clone().any(WithheldChange::is_activation),
             starts_urgent: !batch.is_empty() && next.all(|change| change.is_urgent || change.is_activation()),
             undos: ledger
                 .changes
@@ -350,7 +350,7 @@ impl Nodes {
         }
     }
 
-    fn automatic_undo(&self, change: &HeldChange) -> Option<AutomaticUndo> {
+    fn automatic_undo(&self, change: &WithheldChange) -> Option<AutomaticUndo> {
         let Some(id) = &change.request_id else {
             return Self::undo_of_deploy(change);
         };
@@ -364,7 +364,7 @@ impl Nodes {
         (is_undoable && change.namespace.as_str() == OWN_PATH).then_some(undo)
     }
 
-    fn change_view(&self, change: &HeldChange) -> RolloutChangeView {
+    fn change_view(&self, change: &WithheldChange) -> RolloutChangeView {
         let is_in_stage = self
             .ledger
             .attempt
@@ -413,7 +413,7 @@ impl Nodes {
         views.collect()
     }
 
-    pub(super) fn publication(&self, change: &HeldChange) -> Publication {
+    pub(super) fn publication(&self, change: &WithheldChange) -> Publication {
         let key = change.keys().next().expect("a key");
         let Ok(top) = History::new(&self.core.state).top(&change.namespace, key);
         let Ok(permanent) = History::new(&self.core.state).permanent_up_to(&change.namespace, key, top.number);

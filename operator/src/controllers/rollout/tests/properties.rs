@@ -109,7 +109,7 @@ impl RandomRun {
         self.world.run_until(|world| {
             Self::check_canary(world, canaries);
             let mut changes = world.nodes.ledger.changes.iter();
-            changes.all(confman_core::rollout::HeldChange::has_failed) && world.progress().pending_undos.is_empty()
+            changes.all(confman_core::rollout::WithheldChange::has_failed) && world.progress().pending_undos.is_empty()
         });
         let mut expected = Values::from([("colour".to_owned(), "blue".to_owned())]);
         for (index, key) in &self.harmless {

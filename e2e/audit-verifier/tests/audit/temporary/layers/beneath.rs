@@ -1,6 +1,6 @@
 //! The verifier must check an undo beneath a temporary value, and the expiry after it.
 
-use confman_core::publish_request::Terms;
+use confman_core::publish_request::PublishingOptions;
 use confman_testing::alter::rechained;
 use confman_testing::world::World;
 use serde_json::{Value, json};
@@ -96,7 +96,7 @@ fn expiry_may_leave_out_a_key_that_was_only_hashed() {
     approved(&mut world, "p", &["rate"], "2", undoable());
     approved(&mut world, "t", BOTH, "3", expiring());
     undo(&mut world, "p");
-    approved(&mut world, "q", &["rate"], "4", Terms::default());
+    approved(&mut world, "q", &["rate"], "4", PublishingOptions::default());
     trigger(&mut world, "t", 60);
     valid_export(&world, 4);
     assert_no_objection_if_unknown(&world);

@@ -19,7 +19,7 @@ use crate::hold::Hold;
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::PublishDeploy;
-use crate::publish_request::Terms;
+use crate::publish_request::PublishingOptions;
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 use crate::text::{is_invisible, truncate};
@@ -136,7 +136,7 @@ fn check_rules<V: StateView>(
         effect: effect.as_ref(),
     };
     check_verdict(context, &target, verdict)?;
-    check_folder_owners(context, namespace, command.values(), Terms::default())?;
+    check_folder_owners(context, namespace, command.values(), PublishingOptions::default())?;
     reject_hold(context.find_hold(|now| Hold::find(None, lineage, now)))?;
     check_not_frozen(context, None, effect.as_ref(), &operator)?;
     Ok(effect)

@@ -24,7 +24,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{approver_rules, effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::{Precondition, PutEntry};
-use crate::publish_request::Terms;
+use crate::publish_request::PublishingOptions;
 use crate::state::StateView;
 use crate::stored_text::StoredText;
 use crate::webhook::WebhookEvent;
@@ -151,7 +151,12 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     check_not_frozen(context, None, effect, caller)?;
     let mut journal = Journal::new(context);
     let (namespace, key) = (new.namespace, new.key);
-    check_folder_owners(context, namespace, [(key, new.value.as_ref())], Terms::default())?;
+    check_folder_owners(
+        context,
+        namespace,
+        [(key, new.value.as_ref())],
+        PublishingOptions::default(),
+    )?;
     check_reveals_settled_values(context, lineage, &Edit::single_value(key, new.value.as_ref()))?;
     if live.is_none() && new.value.is_some() {
         check_overrides_no_activation(context, lineage, key)?;

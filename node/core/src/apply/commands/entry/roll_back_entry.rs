@@ -16,7 +16,7 @@ use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final};
 use crate::audit::AuditAction;
 use crate::effect::{Edit, instant_rollback};
 use crate::proposal::RollBackEntry;
-use crate::publish_request::{Operation, RequestSpec, Terms};
+use crate::publish_request::{Operation, PublishingOptions, RequestSpec};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 use crate::webhook::WebhookEvent;
@@ -105,7 +105,7 @@ fn rollback_spec(command: &RollBackEntry) -> RequestSpec {
         to_version: Some(command.to_version),
         draft: None,
         more: Vec::new(),
-        terms: Terms::default(),
+        terms: PublishingOptions::default(),
         expected_revision: None,
         amends: None,
         reverts: None,

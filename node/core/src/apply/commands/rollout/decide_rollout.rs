@@ -17,7 +17,7 @@ use crate::namespace::{is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
 use crate::proposal::{DecideRollout, RolloutDecision, RolloutResult};
-use crate::rollout::{Choice, HeldChange, Promotion, Rollout};
+use crate::rollout::{Choice, Promotion, Rollout, WithheldChange};
 use crate::safeguards::RolloutScope;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
@@ -62,7 +62,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
 fn find_named<'m, V: StateView>(
     moving: &'m MovingRollout<'_, '_, V>,
     command: &DecideRollout,
-) -> Result<Option<&'m HeldChange>, Rejection> {
+) -> Result<Option<&'m WithheldChange>, Rejection> {
     let Some(id) = &command.request_id else { return Ok(None) };
     if let Some(named) = moving.rollout.find(id) {
         return Ok(Some(named));
@@ -143,7 +143,7 @@ fn choose_move<V: StateView>(
     let (rollout, path) = (&moving.rollout, &command.namespace);
     let named = find_named(moving, command)?;
     // Activating a standby change again adds an activation of the same keys.
-    let with_extensions = |named: &HeldChange| {
+    let with_extensions = |named: &WithheldChange| {
         rollout.indexes(|other| other.is_activation() && other.state == named.state && other.shares_key_with(named))
     };
 
@@ -164,7 +164,7 @@ fn choose_move<V: StateView>(
     // Unless it retries or names a change that is not running, a promotion moves the attempt that is under way.
     if let Some(position) = moving
         .position()
-        .filter(|_| !is_retry && named.is_none_or(HeldChange::is_running))
+        .filter(|_| !is_retry && named.is_none_or(WithheldChange::is_running))
     {
         return Ok(
             match named.filter(|change| change.is_activation() && rollout.running() != with_extensions(change)) {

@@ -7,7 +7,7 @@ use crate::apply::staging::put_rollout;
 use crate::effect::inheriting_descendants;
 use crate::outcome::Rejection;
 use crate::proposal::{DecideRollout, RolloutResult};
-use crate::rollout::{Choice, HeldChange, HeldState, Promotion};
+use crate::rollout::{Choice, HeldState, Promotion, WithheldChange};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 
@@ -104,7 +104,7 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
                 continue;
             };
 
-            let is_failing = |own: &HeldChange| {
+            let is_failing = |own: &WithheldChange| {
                 let mut running = self.rollout.changes.iter().filter(|it| it.is_running());
                 running.any(|it| it.overlaps(&own.namespace, own.first_index, own.index))
             };
@@ -118,7 +118,7 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
 
             // A descendant that has finished its own bake gives them up too.
             for change in self.rollout.changes.iter().filter(|it| it.is_running()) {
-                let is_listed = |own: &HeldChange| change.overlaps(&own.namespace, own.first_index, own.index);
+                let is_listed = |own: &WithheldChange| change.overlaps(&own.namespace, own.first_index, own.index);
                 if descendant.path.is_below(&change.namespace) && !rollout.changes.iter().any(is_listed) {
                     let (position, state) = (
                         rollout.changes.partition_point(|it| it.index < change.index),
@@ -126,7 +126,7 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
                     );
                     rollout.changes.insert(
                         position,
-                        HeldChange {
+                        WithheldChange {
                             state,
                             ..change.clone()
                         },

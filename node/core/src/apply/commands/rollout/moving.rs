@@ -18,7 +18,7 @@ use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::{RolloutOutcome, RolloutResult};
-use crate::rollout::{Batch, Choice, HeldChange, HeldState, Rollout, untested_row, waits_for_ancestor};
+use crate::rollout::{Batch, Choice, HeldState, Rollout, WithheldChange, untested_row, waits_for_ancestor};
 use crate::safeguards::{ReaderStageRules, RolloutPlan};
 use crate::state::{Change, StateView};
 use crate::stored_text::{self, StoredText};
@@ -48,8 +48,8 @@ pub(super) struct MovingRollout<'a, 'v, V: StateView> {
     ended: Vec<RolloutOutcome>,
     decided: Vec<String>,
     /// The changes that the command blames, and those that it accepts.
-    failed: Vec<HeldChange>,
-    delivered: Vec<HeldChange>,
+    failed: Vec<WithheldChange>,
+    delivered: Vec<WithheldChange>,
     /// False if the served views would violate a schema without the changes that a temporary one hides.
     can_requeue_hidden: bool,
     /// The webhook to send for the audit event of the move.
@@ -151,13 +151,14 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     /// Names the change that keeps those of `choice` from starting.
     fn explain_obstacle(&self, choice: Choice<'_>) -> Option<Rejection> {
-        let is_chosen = |change: &&HeldChange| {
+        let is_chosen = |change: &&WithheldChange| {
             change.has_failed() == choice.is_retry && choice.named.is_none_or(|id| change.has_id(id))
         };
         self.rollout.changes.iter().filter(is_chosen).find_map(|change| {
             let range = (change.first_index, change.index);
             if let Some((path, entry)) = waits_for_ancestor(iter_lineage(&self.lineage), &change.namespace, range) {
-                let is_replacement = |later: &&HeldChange| later.index > change.index && later.shares_key_with(change);
+                let is_replacement =
+                    |later: &&WithheldChange| later.index > change.index && later.shares_key_with(change);
                 if entry.keys().next().is_none()
                     && let Some(replacement) = self.rollout.changes.iter().rfind(is_replacement)
                 {
@@ -177,9 +178,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     fn explain_nothing_to_start(&self, is_retry: bool) -> &'static str {
         if is_retry {
             "no change has failed"
-        } else if self.rollout.changes.iter().any(HeldChange::is_queued) {
+        } else if self.rollout.changes.iter().any(WithheldChange::is_queued) {
             "a temporary value hides the queued changes; end it, or promote them"
-        } else if self.rollout.changes.iter().any(HeldChange::has_failed) {
+        } else if self.rollout.changes.iter().any(WithheldChange::has_failed) {
             "only failed changes are withheld; undo them, or retry them"
         } else {
             "every application has the published values"
@@ -188,7 +189,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     pub(super) fn describe(&self, indexes: &BTreeSet<u64>) -> StoredText {
         let changes = self.rollout.entries().filter(|it| indexes.contains(&it.index));
-        let names = changes.take(MAX_NAMED_CHANGES).map(HeldChange::name);
+        let names = changes.take(MAX_NAMED_CHANGES).map(WithheldChange::name);
         let more = indexes.len().checked_sub(MAX_NAMED_CHANGES + 1);
         let more = more.map(|more| stored_text::count_of_others(more + 1));
         StoredText::list(names.chain(more))
@@ -197,7 +198,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     /// Notes for the response that a reviewer's decision moves the changes at `indexes`.
     pub(super) fn note_decided(&mut self, indexes: &BTreeSet<u64>) {
         let changes = self.rollout.entries().filter(|change| indexes.contains(&change.index));
-        self.decided = changes.map(HeldChange::id).collect();
+        self.decided = changes.map(WithheldChange::id).collect();
     }
 
     /// Starts `batch` at the stage at `position`.
@@ -274,7 +275,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         }
     }
 
-    fn entries_at(&self, indexes: &BTreeSet<u64>) -> Vec<HeldChange> {
+    fn entries_at(&self, indexes: &BTreeSet<u64>) -> Vec<WithheldChange> {
         self.rollout
             .entries()
             .filter(|change| indexes.contains(&change.index))
@@ -282,7 +283,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             .collect()
     }
 
-    fn end(&mut self, change: &HeldChange, result: RolloutResult, detail: &StoredText) {
+    fn end(&mut self, change: &WithheldChange, result: RolloutResult, detail: &StoredText) {
         self.ended.push(RolloutOutcome {
             index: change.index,
             request_id: change.request_id.clone(),
@@ -325,7 +326,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
                 continue;
             };
             let inherits = descendant.rolls_out_inherited(rollout.scope);
-            let is_inherited = |change: &&&HeldChange| {
+            let is_inherited = |change: &&&WithheldChange| {
                 descendant.path == change.namespace || (inherits && descendant.path.is_below(&change.namespace))
             };
             for change in failing.iter().filter(is_inherited) {

@@ -8,7 +8,7 @@ use crate::effect::{inheriting_descendants, is_protected};
 use crate::hold::Hold;
 use crate::namespace::{inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
-use crate::rollout::HeldChange;
+use crate::rollout::WithheldChange;
 use crate::state::StateView;
 use crate::unsettled::{History, Withheld};
 
@@ -58,7 +58,7 @@ pub(super) fn check_not_frozen<V: StateView>(
 }
 
 /// Returns whether the first namespace of `lineage` can get a value of `change`.
-fn reaches<V: StateView>(context: &Context<'_, V>, change: &HeldChange, lineage: &Lineage) -> ApplyResult<bool, V> {
+fn reaches<V: StateView>(context: &Context<'_, V>, change: &WithheldChange, lineage: &Lineage) -> ApplyResult<bool, V> {
     if !change.finals.is_empty() {
         return Ok(inheritance_chain(iter_lineage(lineage)).any(|provider| provider.path == change.namespace));
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::{Claim, Rejection, RequestSpec};
 use confman_api::principal::Principal;
-use confman_api::publish_request::Terms;
+use confman_api::publish_request::PublishingOptions;
 use confman_translate::config_set::no_safe_order_message;
 use confman_translate::terms::check_schedule;
 use confman_validate::offline::{ClusterSettings, Report, folder_paths};
@@ -45,7 +45,7 @@ impl<'a> Simulation<'a> {
                 let Some(mut spec) = permanent.as_ref().and_then(requests::without_history) else {
                     continue;
                 };
-                spec.terms = Terms::default();
+                spec.terms = PublishingOptions::default();
                 if self.submit(declared, spec).is_err() {
                     let message = "this is left out of the base, because the cluster would refuse it";
                     self.report(manifest.at(Severity::Unknown, "/spec", message));

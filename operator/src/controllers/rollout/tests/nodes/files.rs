@@ -11,8 +11,8 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, RequestId, StandbyName};
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{ActivateStandby, Command, DeployedValue, PublishDeploy, UndoWrite, WithdrawDeploy};
-use confman_core::publish_request::{Decision, Terms};
-use confman_core::rollout::{Batch, HeldChange, direct_write_id, direct_write_index};
+use confman_core::publish_request::{Decision, PublishingOptions};
+use confman_core::rollout::{Batch, WithheldChange, direct_write_id, direct_write_index};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_core::value::ConfigValue;
@@ -67,12 +67,12 @@ impl Nodes {
         let is_activation = how == Publish::Activation;
         let mut spec = builders::spec("shop", &key, text);
         spec.value = Some(ConfigValue::from_text(text).expect("a text"));
-        spec.terms = Terms {
+        spec.terms = PublishingOptions {
             undo_window: Some(HOUR),
             auto_undo: true,
             urgent: how != Publish::Ordinary,
             standby: is_activation.then(|| StandbyName::parse(&id).expect("a name")),
-            ..Terms::default()
+            ..PublishingOptions::default()
         };
         self.keys.insert(key);
         self.apply(Command::SubmitRequest(self.core.submission("ada", &id, spec)))?;
@@ -170,7 +170,7 @@ impl Nodes {
         }))
     }
 
-    pub(super) fn undo_of_deploy(change: &HeldChange) -> Option<AutomaticUndo> {
+    pub(super) fn undo_of_deploy(change: &WithheldChange) -> Option<AutomaticUndo> {
         let is_undoable = change.first_index == change.index && !change.versions.is_empty();
         Some(AutomaticUndo {
             index: change.index,
@@ -248,7 +248,7 @@ impl Nodes {
         changes.filter_map(|change| self.describe_files(change)).collect()
     }
 
-    fn describe_files(&self, change: &HeldChange) -> Option<Publication> {
+    fn describe_files(&self, change: &WithheldChange) -> Option<Publication> {
         let written = self.written_at(change.index);
         let (mut history, own) = (History::new(&self.core.state), path(OWN_PATH));
         let (mut replaced_keys, mut hidden_keys) = (0, 0);
