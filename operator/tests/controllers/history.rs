@@ -21,7 +21,7 @@ async fn leave_orphan(world: &World) {
     world.create_namespace("retired", "/teams/retired", "platform").await;
     world.wait_namespace("retired", "Ready").await;
     let mut spec = request_for("colour");
-    spec.namespace_ref.name = "retired".to_owned();
+    "retired".clone_into(&mut spec.namespace_ref.name);
     world.submit("orphan", "ada", spec).await;
     world.wait_state("orphan", "PendingReview").await;
     world.decide("orphan", "bob", Decision::Approve).await;

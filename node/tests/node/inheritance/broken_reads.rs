@@ -95,7 +95,7 @@ async fn deleting_an_equal_override_names_the_readers_of_own_keys() {
         application
             .get(&format!("/{route}{child}/region"))
             .await
-            .assert_status(200)
+            .assert_status(200);
     };
     let readers_of = async |request: &Value| {
         let path = format!("/readers{child}?request={}", request["id"].as_str().expect("an ID"));
