@@ -18,7 +18,7 @@ pub enum Feature {
     /// A stamp key can be retired, and a stamp whose request is still open outlasts its key.
     RetiredStampKeys,
     /// The safeguards label describes rollouts, and weakening one needs approval.
-    RolloutSettings,
+    Safeguards,
     /// Rules apply to effective views rather than to a namespace's own keys.
     EffectiveViews,
     /// There are approver rules, forges and approvals through pull requests.
@@ -153,7 +153,7 @@ impl Feature {
     pub const fn version(self) -> u16 {
         match self {
             Self::SchemaReferences | Self::IdentityPresets | Self::RetiredStampKeys => 2,
-            Self::RolloutSettings | Self::EffectiveViews | Self::ReviewRules | Self::Collaboration => 3,
+            Self::Safeguards | Self::EffectiveViews | Self::ReviewRules | Self::Collaboration => 3,
 
             Self::ReleaseWithdraws
             | Self::ComposableSettings

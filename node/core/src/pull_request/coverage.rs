@@ -141,9 +141,7 @@ impl Baseline {
             // The reviewers of some values saw other terms, so those of the terms answer for every key.
             let mut changes = newest_first.iter().map(|(index, (_, change))| (*index, *change));
             let last = changes.find(|(_, change)| change.terms_before != change.terms_after);
-            let (index, _) = last
-                .filter(|(_, change)| has_terms(change))
-                .ok_or(Uncovered::PublishingOptions)?;
+            let (index, _) = last.filter(|(_, change)| has_terms(change)).ok_or(Uncovered::Terms)?;
             coverage.insert(index, self.changes.keys().cloned().collect());
         }
         cover_replaced_values(manifest, &newest_first, &mut coverage)?;
@@ -201,7 +199,7 @@ impl Baseline {
                 workflow.pullRequests.files; sync the branch, correct the files"
                     .to_owned()
             }
-            (Uncovered::PublishingOptions, _) => "they were pushed directly; change them in a pull request".to_owned(),
+            (Uncovered::Terms, _) => "they were pushed directly; change them in a pull request".to_owned(),
             (Uncovered::Rejected(_), _) => format!("a rejection uses up {pull}; revert it and open a new one"),
             (Uncovered::DirectPush(_), _) => format!("a direct push followed {pull}; revert the push"),
             (Uncovered::NoPullRequest(_), None) => {

@@ -143,7 +143,7 @@ pub(crate) fn effective_safeguards<V: StateView>(
     context: &Context<'_, V>,
     settings: &NamespaceSettings,
 ) -> RolloutSettings {
-    if context.has(Feature::RolloutSettings) {
+    if context.has(Feature::Safeguards) {
         settings.safeguards()
     } else {
         RolloutSettings::default()
@@ -167,7 +167,7 @@ fn check_labels<V: StateView>(context: &Context<'_, V>, labels: &BTreeMap<String
                 .map(drop)
                 .map_err(|detail| Refusal::invalid_field("labels", detail));
         }
-        if context.has(Feature::RolloutSettings) && name == SAFEGUARDS_LABEL {
+        if context.has(Feature::Safeguards) && name == SAFEGUARDS_LABEL {
             check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
             let invalid =
                 |error| Refusal::invalid_field("labels", stored_text::label_describes_no_rollouts(name, &error));
