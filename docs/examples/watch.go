@@ -46,10 +46,11 @@ func read(url, index string) (text []byte, next string, err error) {
 	}
 	defer response.Body.Close()
 	text, err = io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusNotModified && (response.StatusCode != http.StatusOK || !json.Valid(text)) {
+	next = response.Header.Get("Confman-Index") // A proxy's own page has none.
+	if next == "" || response.StatusCode != http.StatusNotModified && (response.StatusCode != http.StatusOK || !json.Valid(text)) {
 		return nil, "", fmt.Errorf("%s: %s", response.Status, text)
 	}
-	return text, response.Header.Get("Confman-Index"), err
+	return text, next, err
 }
 
 // watch passes the values to apply whenever they change. If the first read fails, it starts from the saved ones.
@@ -60,9 +61,11 @@ func watch(namespace, saved string, apply func(json.RawMessage)) {
 	for index := ""; ; {
 		text, next, err := read(url, index)
 		index = next
-		if err == nil && len(text) > 0 && !bytes.Equal(text, current) {
-			current = text
-			apply(current)
+		if err == nil && len(text) > 0 {
+			if !bytes.Equal(text, current) {
+				current = text
+				apply(current)
+			}
 			if err = os.WriteFile(saved+".new", text, 0o600); err == nil {
 				err = os.Rename(saved+".new", saved)
 			}

@@ -24,6 +24,7 @@ async function read(url, index) {
   const response = await new Promise((resolve, reject) => client.get(url + query, options, resolve).on("error", reject));
   const body = await text(response);
   if (response.statusCode !== 200 && response.statusCode !== 304) throw new Error(`${response.statusCode}: ${body}`);
+  if (!response.headers["confman-index"]) throw new Error("the response is not Confman's");
   return { json: body || undefined, index: String(response.headers["confman-index"]) };
 }
 
@@ -43,8 +44,8 @@ async function watch(namespace, saved, apply) {
     try {
       const answer = await read(url, index);
       index = answer.index;
-      if (!answer.json || answer.json === current) continue;
-      use(answer.json);
+      if (!answer.json) continue;
+      if (answer.json !== current) use(answer.json);
       await writeFile(`${saved}.new`, current, { mode: 0o600 });
       await rename(`${saved}.new`, saved);
     } catch (error) {

@@ -25,6 +25,8 @@ def read(url: str, index: str) -> tuple[Optional[str], str]:
     request = Request(f"{url}&wait=30s&index={index}" if index else url, headers=headers)
     try:
         with urlopen(request, timeout=45 if index else 10, context=tls) as response:
+            if "Confman-Index" not in response.headers:
+                raise OSError("the response is not Confman's")
             return response.read().decode(), response.headers["Confman-Index"]
     except HTTPError as error:
         if error.code == 304:
@@ -42,6 +44,7 @@ def watch(namespace: str, saved: Path, apply: Callable[[dict[str, Any]], None]) 
             if text is not None and text != current:
                 apply(json.loads(text))
                 current = text
+            if text is not None:
                 with open(os.open(f"{saved}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
                     file.write(text.encode())
                 os.replace(f"{saved}.new", saved)

@@ -10,6 +10,7 @@ mod first_read;
 mod gauges;
 pub mod middleware;
 mod namesakes;
+mod nested_keys;
 mod released_clients;
 mod request_names;
 pub mod response;

@@ -71,6 +71,9 @@ async fn examples_follow_changes_across_restart_and_token_rotation() -> anyhow::
     wait_until_saved(dir.path(), examples.len(), &view).await;
 
     drop(examples);
+    let behind_maintenance = [format!("{}/maintenance/", nginx.origin)];
+    wait_until_printed(&mut start_examples(dir.path(), "foreign", &behind_maintenance)?, &view).await?;
+
     nodes.processes()[0].signal("KILL")?;
     let mut examples = start_examples(dir.path(), "second", &urls)?;
     wait_until_printed(&mut examples, &view).await?;

@@ -22,8 +22,16 @@ use self::overlay::Overlay;
 use crate::export::Values;
 use crate::tree::Value;
 
-/// Returns the values that the `spec` of a `ConfigSet` lists, or says which field is invalid.
+/// The fields of a `ConfigSet`'s spec. The plugin's test `manifests` compares them with the CRD.
+const SPEC_FIELDS: &str = "namespaceRef values jsonValues secretRefs binaryValues reason onBehalfOf prune undoWindow \
+                           autoUndo publishAt urgent expiresAfter standby availableFor edit";
+
+/// Returns the values that the `spec` of a `ConfigSet` lists, or says which field is unknown or invalid.
 pub fn read_values(spec: &serde_json::Value) -> Result<Values, String> {
+    let mut fields = spec.as_object().into_iter().flat_map(serde_json::Map::keys);
+    if let Some(unknown) = fields.find(|field| SPEC_FIELDS.split(' ').all(|known| known != *field)) {
+        return Err(format!("spec.{} is not a field of a ConfigSet", unknown.escape_debug()));
+    }
     spec::convert_values(spec).map_err(|(path, reason)| format!("spec.{} {reason}", path.join(".").escape_debug()))
 }
 

@@ -23,9 +23,9 @@ use confman_core::proposal::{Command, InitialiseCluster};
 use confman_store::Member;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use openraft::errors::{InitializeError, RaftError};
+use rustix::process::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 
-pub(super) use self::command::CommandFailed;
 use self::persistent_file::read_or_create;
 pub use self::users::DevUsers;
 use self::users::{TOKEN_LIFETIME_HOURS, USER_NAMES};
@@ -110,15 +110,14 @@ async fn serve(dir: &Path, args: DevArgs, namespaces: &load::Namespaces) -> anyh
     }
 
     let key_file = dir.join(KEY_FILE);
-    // An interrupted test run has not passed.
-    let stopped_by = |signal: u8| match args.command.first() {
-        Some(_) => Err(CommandFailed { code: 128 + signal }.into()),
-        None => Ok(()),
+    let stop = async {
+        tokio::select! {
+            _ = terminate.recv() => Signal::TERM,
+            _ = interrupt.recv() => Signal::INT,
+        }
     };
     let result = tokio::select! {
-        _ = terminate.recv() => stopped_by(15),
-        _ = interrupt.recv() => stopped_by(2),
-        result = command::run(&args.command, &url, &key_file) => result,
+        result = command::run(&args.command, &url, &key_file, stop) => result,
         reason = node.wait_for_failure() => anyhow::bail!(reason),
     };
     node.stop().await;

@@ -153,11 +153,18 @@ pub fn block_on(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Resul
     result
 }
 
+/// The command that `dev` runs did not succeed. `dev` exits with the same code.
+#[derive(Debug, thiserror::Error)]
+#[error("the command exited with {code}")]
+pub(super) struct CommandFailed {
+    pub(super) code: u8,
+}
+
 pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
     let Err(error) = result else {
         return ExitCode::SUCCESS;
     };
-    if let Some(failed) = error.downcast_ref::<super::dev::CommandFailed>() {
+    if let Some(failed) = error.downcast_ref::<CommandFailed>() {
         return ExitCode::from(failed.code);
     }
     // Print to stderr, because logging may not be initialised yet. At worst, the error is reported twice.

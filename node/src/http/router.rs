@@ -188,7 +188,11 @@ async fn handle(
     if !result.as_ref().is_ok_and(access_log::is_plain) {
         access_log::note_caller(&ctx.caller);
     }
-    result.map_err(|problem| with_request_names(app, &ctx.caller, super::namesakes::explain(app, &ctx, problem)))
+    result.map_err(|problem| {
+        let problem = super::nested_keys::explain(app, &ctx, problem);
+        let problem = super::namesakes::explain(app, &ctx, problem);
+        with_request_names(app, &ctx.caller, problem)
+    })
 }
 
 /// What was not found stays as the caller wrote it, and an overloaded or failing node reads nothing more.

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 
 use confman_api::ids::Timestamp;
 use confman_crds::ConfigSet;
-use confman_formats::config_set::{ManifestFile, render};
+use confman_formats::config_set::{ManifestFile, read_values, render};
 use confman_translate::config_set::{desired_values, implied_request_spec};
 use confman_translate::terms;
+use kube::CustomResourceExt as _;
+use serde_json::json;
 
 const EVERY_FIELD: &str = r#"
 apiVersion: confman.io/v1alpha1
@@ -42,4 +44,14 @@ fn rendered_manifest_has_the_digests_and_terms_of_admission() {
         assert_eq!(manifest.values, digests);
         assert_eq!((manifest.terms.request, manifest.terms.prune), (terms, spec.prune));
     }
+}
+
+#[test]
+fn values_are_read_beside_every_field_of_the_crd() {
+    let schema = json!(ConfigSet::crd().spec.versions[0].schema);
+    let fields = &schema["openAPIV3Schema"]["properties"]["spec"]["properties"];
+    for field in fields.as_object().expect("the fields of the spec").keys() {
+        read_values(&json!({field: null})).expect(field);
+    }
+    read_values(&json!({"value": null})).expect_err("a misspelt field");
 }

@@ -435,8 +435,8 @@ fn foreign_error(status: StatusCode, description: String, kind: RequestKind) -> 
     if may_be_lost {
         return lost_response_error(kind, description);
     }
-    // Callers take these statuses for facts about a key, a role or a node's release.
-    if status.is_redirection() || matches!(status.as_u16(), 400 | 403 | 404) {
+    // Callers take these statuses for facts about a key, a credential, a role or a node's release.
+    if status.is_redirection() || matches!(status.as_u16(), 400 | 401 | 403 | 404) {
         return ClientError::Unreachable(description);
     }
     ClientError::Problem(Box::new(Problem {
@@ -519,6 +519,13 @@ mod tests {
             assert!(!error.is_not_found(), "{error:?}");
             assert!(error.to_string().contains("404 Not Found, not Confman"), "{error}");
         }
+    }
+
+    #[tokio::test]
+    async fn foreign_401_says_nothing_about_the_credential() {
+        let error = error_for(&ClientRequest::read("/"), 401, "<h1>Authorization Required</h1>").await;
+        assert!(error.problem().is_none(), "{error:?}");
+        assert!(error.to_string().contains("401 Unauthorized, not Confman"), "{error}");
     }
 
     #[test]

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use confman_api::client::{Client, ClientOptions, Credential, GovernedResult, NewValue, Precondition};
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_formats::export::Values;
 use confman_formats::options::{CredentialPolicy, Options};
@@ -52,6 +52,10 @@ pub(super) fn read(args: &DevArgs) -> anyhow::Result<Namespaces> {
     }
     let files = args.from.iter().map(|file| read_file(file));
     let values = import(&files.collect::<Result<Vec<_>, _>>()?, &options)?;
+    anyhow::ensure!(
+        !values.is_empty(),
+        "--from names no value; to start without any, leave out --from and --path"
+    );
     Ok(Namespaces::from([(path.clone(), Namespace { inherit: true, values })]))
 }
 
@@ -112,16 +116,31 @@ pub(super) async fn publish(url: &str, api_key: &str, namespaces: &Namespaces) -
     }
 
     for (path, namespace) in namespaces {
-        let client = &client;
-        let writes = namespace.values.iter().map(|(key, value)| async move {
-            let written = client.write_value(path, key, to_new_value(value)?, Precondition::Any);
-            let failed = || format!("cannot write {} in {path}", key.shown());
-            written.await.map(drop).with_context(failed)
-        });
-        let results = futures::stream::iter(writes).buffer_unordered(CONCURRENT_WRITES);
-        results.try_collect::<()>().await?;
+        // If a key and a folder have one name, the older keeps it. Of keys that are published together, the shorter does.
+        let mut by_depth = BTreeMap::<usize, Vec<_>>::new();
+        for (key, value) in &namespace.values {
+            let depth = key.shown().to_string().matches('/').count();
+            by_depth.entry(depth).or_default().push((key, value));
+        }
+        for values in by_depth.into_values() {
+            write_values(&client, path, values).await?;
+        }
     }
     Ok(())
+}
+
+async fn write_values(
+    client: &Client,
+    path: &NamespacePath,
+    values: Vec<(&ConfigKey, &ConfigValue)>,
+) -> anyhow::Result<()> {
+    let writes = values.into_iter().map(|(key, value)| async move {
+        let written = client.write_value(path, key, to_new_value(value)?, Precondition::Any);
+        let failed = || format!("cannot write {} in {path}", key.shown());
+        written.await.map(drop).with_context(failed)
+    });
+    let results = futures::stream::iter(writes).buffer_unordered(CONCURRENT_WRITES);
+    results.try_collect().await
 }
 
 fn to_new_value(value: &ConfigValue) -> anyhow::Result<NewValue> {

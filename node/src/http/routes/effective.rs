@@ -377,7 +377,16 @@ async fn load_and_render(
 
     let loaded = app.read_values(move |gate| {
         let page = if let Some(preview) = &query.preview {
-            preview.read_page(gate, query.after.as_ref(), query.budget)?
+            let mut page = preview.read_page(gate, query.after.as_ref(), query.budget)?;
+            if let Ok((versions, _)) = &mut page {
+                sort_contested(
+                    gate.view,
+                    query.format,
+                    &view_layers(gate.view, &query.namespace),
+                    versions,
+                )?;
+            }
+            page
         } else {
             let (versions, next) = query.served.read(gate.view, || read_versions(gate.view, &query))?;
             Ok((versions.into_iter().map(|version| gate.mask(version)).collect(), next))
@@ -498,14 +507,25 @@ fn read_versions(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Vers
     let next = view.visit_effective_versions(&layers, query.after.as_ref(), &mut budget, |version| {
         versions.push(version);
     })?;
-    if query.format.is_partial {
-        sort_oldest_first(view, &layers, Layout::Dotenv(query.format.dialect), &mut versions)?;
-    } else if query.format.is_plain && query.format.is_document() {
+    sort_contested(view, query.format, &layers, &mut versions)?;
+    Ok((versions, next))
+}
+
+/// Where several keys want one name in `format`, puts the oldest first, so that it keeps the name.
+fn sort_contested(
+    view: &SnapshotView<'_>,
+    format: ViewFormat,
+    layers: &[NamespacePath],
+    versions: &mut [Version],
+) -> Result<(), ReadError> {
+    if format.is_partial {
+        sort_oldest_first(view, layers, Layout::Dotenv(format.dialect), versions)?;
+    } else if format.is_plain && format.is_document() {
         let keys: BTreeSet<_> = versions.iter().map(|version| version.key.to_string()).collect();
         let contested_name = |key: &ConfigKey| Some(object::outermost_key(key, |it| keys.contains(it)).to_owned());
-        sort_oldest_first_by(view, &layers, &mut versions, contested_name)?;
+        sort_oldest_first_by(view, layers, versions, contested_name)?;
     }
-    Ok((versions, next))
+    Ok(())
 }
 
 fn render_view(

@@ -100,15 +100,52 @@ fn exits_with_the_code_of_the_command() {
 }
 
 #[test]
+fn terminated_command_cleans_up_while_the_node_serves() {
+    let script = r#"trap 'curl -fsS "$CONFMAN_URL/api/v1/whoami" >/dev/null --oauth2-bearer "$(cat "$CONFMAN_TOKEN_FILE")" \
+        && echo cleaned up; exit' TERM; kill -TERM $PPID; while sleep 0.05; do :; done"#;
+    let output = run(&[("shop.yaml", SHOP)], "--from shop.yaml", script);
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "cleaned up\n");
+    assert_eq!(output.status.code(), Some(128 + 15));
+}
+
+#[test]
+fn key_and_folder_of_one_name_have_the_shape_of_one_publish() {
+    let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
+    let values = names.map(|name| format!("{name}/x: 2, {name}: 1")).join(", ");
+    let manifests = SHOP.replace("enabled: yes", &values);
+    let view = read(&[("shop.yaml", &manifests)], "--from . --from shop.yaml", "/shop");
+    for name in names {
+        assert_eq!(
+            (&view[name], &view[format!("{name}/x")]),
+            (&json!(1), &json!(2)),
+            "{view}"
+        );
+    }
+}
+
+#[test]
 fn doubtful_input_runs_nothing_and_names_the_way_out() {
     let set = SHOP.split_once("---").expect("two documents").1;
+    let patch = set.replace("postgres", "mysql");
     let rival = set
         .replace("metadata: {name: shop}", "metadata: {name: rival}")
         .replace("postgres", "mysql");
+    let typos = [
+        ("kind: ConfigSet", "kind: Configset"),
+        ("  values:", "  value:"),
+        (
+            "confman.io/v1alpha1\nkind: ConfigSet",
+            "confman.com/v1alpha1\nkind: ConfigSet",
+        ),
+    ];
+    let [kind, field, group] = typos.map(|(right, wrong)| SHOP.replace(right, wrong));
     for (files, advice) in [
+        (vec![("a.yaml", kind.as_str())], "no kind \"Configset\""),
+        (vec![("a.yaml", &field)], "spec.value is not a field"),
+        (vec![("a.yaml", &group)], "the apiVersion must be"),
         (vec![("values.yaml", "a: 1")], "--path /shop"),
         (vec![("set.yaml", set)], "add that file with --from"),
-        (vec![("a.yaml", SHOP), ("patch.yaml", set)], "kubectl kustomize"),
+        (vec![("a.yaml", SHOP), ("patch.yaml", &patch)], "kubectl kustomize"),
         (
             vec![("a.yaml", SHOP), ("kustomization.yaml", "patches: []")],
             "kubectl kustomize",

@@ -44,6 +44,36 @@ async fn plain_view_nests_own_and_inherited_keys_and_follows_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn preview_has_the_shape_of_the_published_view() {
+    let tree = Tree::parent(json!({})).await;
+    tree.publish(&tree.parent, json!({"db¦url": "postgres"})).await;
+    let request = tree
+        .open(&tree.parent, json!({"changes": [{"key": "db", "value": 1}]}))
+        .await;
+    let id = request["id"].as_str().expect("an ID");
+    let url = format!("/effective{}?plain=true&request={id}", tree.parent);
+    let preview = tree.user("ada").get(&url).await;
+    assert_eq!(preview.json(), json!({"db": {"url": "postgres"}, "db/": 1}));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nested_key_with_slashes_is_answered_with_its_path() {
+    let tree = Tree::parent(json!({})).await;
+    tree.publish(&tree.parent, json!({"db¦pool¦size": 5})).await;
+    for route in ["config", "effective"] {
+        let url = format!("/{route}{}/db/pool/size", tree.parent);
+        let missing = tree.user("ada").get(&url).await.json();
+        let detail = missing["detail"].as_str().expect("a problem");
+        let (_, path) = detail.split_once("its path is ").expect(detail);
+        let found = tree.user("ada").get(&format!("/{route}{path}")).await;
+        assert_eq!(found.json()["value"], 5);
+
+        let refused = tree.user("stranger").get(&url).await;
+        assert!(!refused.text.contains("nested key"), "{}", refused.text);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn plain_view_has_no_pages_and_no_limit_on_depth() {
     let tree = Tree::parent(json!({})).await;
     let mut values: serde_json::Map<_, _> = (0..150).map(|number| (format!("k{number}"), json!(number))).collect();

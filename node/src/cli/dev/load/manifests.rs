@@ -15,6 +15,8 @@ use super::{File, Namespace, Namespaces, print_notice, read_file};
 const API_GROUP: &str = "confman.io/";
 const RENDER_FIRST: &str = "if the folder has overlays, render one: kubectl kustomize DIR | confman-node dev --from -";
 
+const VALIDATE: &str = "`kubectl confman validate -f` checks manifests";
+
 /// A Confman object, and its file and line.
 struct Manifest {
     object: Object,
@@ -27,10 +29,9 @@ type Manifests = BTreeMap<[String; 3], Manifest>;
 pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<Namespaces> {
     let mut manifests = Manifests::new();
     for path in paths {
-        let count = manifests.len();
-        add_path(path, &mut manifests)?;
+        let count = add_path(path, &mut manifests)?;
         anyhow::ensure!(
-            manifests.len() > count,
+            count > 0,
             "{} has no Confman manifest; for a file of values, name its namespace, as in --path /shop",
             path.display()
         );
@@ -48,64 +49,100 @@ pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<Namespaces> {
                 ));
                 Ok(())
             }
-            _ => Ok(()),
+            "ConfmanCluster" => Ok(()),
+            _ => Err(anyhow::anyhow!("Confman has no kind {kind:?}; {VALIDATE}")),
         };
         added.with_context(|| manifest.place.clone())?;
     }
     Ok(namespaces)
 }
 
-/// Adds a file, or the YAML and JSON files below a folder. Hidden entries and links to folders are left out.
-fn add_path(path: &Path, manifests: &mut Manifests) -> anyhow::Result<()> {
+/// Adds a file, or the YAML and JSON files below a folder, and counts their objects. Hidden entries are left out.
+fn add_path(path: &Path, manifests: &mut Manifests) -> anyhow::Result<usize> {
     if !path.is_dir() {
         return add_file(&read_file(path)?, manifests);
     }
     let entries = path.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let mut entries = entries.with_context(|| format!("cannot read {}", path.display()))?;
+    entries.retain(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
     entries.sort_by_key(std::fs::DirEntry::file_name);
-    for entry in entries {
-        let (path, is_hidden) = (entry.path(), entry.file_name().as_encoded_bytes().starts_with(b"."));
+
+    let mut count = 0;
+    for path in entries.iter().map(std::fs::DirEntry::path) {
         let extension = path.extension().and_then(|extension| extension.to_str());
         let is_manifest = path.is_file() && matches!(extension, Some("yaml" | "yml" | "json"));
-        if !is_hidden && (is_manifest || entry.file_type()?.is_dir()) {
-            add_path(&path, manifests)?;
+        if path.is_dir() && path.is_symlink() {
+            let name = path.display();
+            print_notice(&format!(
+                "{name}: a symlink to a directory is not followed; add it with --from"
+            ));
+        } else if is_manifest || path.is_dir() {
+            count += add_path(&path, manifests)?;
         }
     }
-    Ok(())
+    Ok(count)
 }
 
-fn add_file(file: &File, manifests: &mut Manifests) -> anyhow::Result<()> {
+fn add_file(file: &File, manifests: &mut Manifests) -> anyhow::Result<usize> {
     let name = &file.name;
     let text = match confman_formats::decode(&file.bytes, None) {
         Ok(decoded) => decoded.text,
         Err(_) if String::from_utf8_lossy(&file.bytes).contains(API_GROUP) => anyhow::bail!("{name} is not UTF-8 text"),
-        Err(_) => return Ok(()),
+        Err(_) => return Ok(0),
     };
-    let is_kustomization = Path::new(name).file_stem().is_some_and(|stem| stem == "kustomization");
-    anyhow::ensure!(
-        !(is_kustomization && text.lines().any(|line| line.starts_with("patches"))),
-        "{name} has patches; {RENDER_FIRST}"
-    );
+    if Path::new(name).file_stem().is_some_and(|stem| stem == "kustomization") {
+        let has_patches = text.lines().any(|line| line.starts_with("patches"));
+        anyhow::ensure!(!has_patches, "{name} has patches; {RENDER_FIRST}");
+        print_notice(&format!(
+            "{name} is not rendered, so the files of the folder are served; {RENDER_FIRST}"
+        ));
+    }
 
     // Other tools' files need not be YAML at all.
-    for document in split_documents(&text).iter().filter(|it| it.text.contains(API_GROUP)) {
+    let mut count = 0;
+    let documents = split_documents(&text);
+    for document in documents
+        .iter()
+        .filter(|it| it.text.contains(API_GROUP) || has_served_kind(&it.text))
+    {
         let objects = document.objects();
-        let objects = objects.map_err(|error| anyhow::anyhow!("{name}:{}: {}", error.line, error.message))?;
-        for object in objects {
-            let field = |pointer: &str| object.json.pointer(pointer)?.as_str();
-            if !field("/apiVersion").is_some_and(|version| version.starts_with(API_GROUP)) {
-                continue;
-            }
-            let id = [field("/kind"), field("/metadata/namespace"), field("/metadata/name")];
-            let id = id.map(|part| part.unwrap_or_default().to_owned());
-            let place = format!("{name}:{}", object.line("/kind", None));
-            if let Some(first) = manifests.get(&id) {
-                anyhow::bail!("{place} and {} define the same object; {RENDER_FIRST}", first.place);
-            }
-            manifests.insert(id, Manifest { object, place });
+        for object in objects.map_err(|error| anyhow::anyhow!("{name}:{}: {}", error.line, error.message))? {
+            count += usize::from(add_object(name, object, manifests)?);
         }
     }
-    Ok(())
+    Ok(count)
+}
+
+fn has_served_kind(text: &str) -> bool {
+    text.lines()
+        .any(|line| matches!(line.trim_end(), "kind: ConfigSet" | "kind: ConfigNamespace"))
+}
+
+/// Returns whether `object` is one of Confman's.
+fn add_object(file: &str, object: Object, manifests: &mut Manifests) -> anyhow::Result<bool> {
+    let field = |pointer: &str| object.json.pointer(pointer)?.as_str();
+    let place = format!("{file}:{}", object.line("/kind", None));
+    if !field("/apiVersion").is_some_and(|version| version.starts_with(API_GROUP)) {
+        // Another project may use the same kind, but hardly with the same fields.
+        let has_our_fields = field("/spec/namespaceRef/name")
+            .or(field("/spec/clusterRef/name"))
+            .is_some();
+        let is_served = matches!(field("/kind"), Some("ConfigSet" | "ConfigNamespace"));
+        anyhow::ensure!(
+            !(is_served && has_our_fields),
+            "{place}: the apiVersion must be {API_GROUP}v1alpha1"
+        );
+        return Ok(false);
+    }
+
+    let kubernetes_namespace = field("/metadata/namespace").or(Some("default"));
+    let id = [field("/kind"), kubernetes_namespace, field("/metadata/name")];
+    let id = id.map(|part| part.unwrap_or_default().to_owned());
+    if let Some(first) = manifests.get(&id).filter(|first| first.object.json != object.json) {
+        anyhow::bail!("{place} and {} define the same object; {RENDER_FIRST}", first.place);
+    }
+    manifests.insert(id, Manifest { object, place });
+    Ok(true)
 }
 
 fn path_of(namespace: &Manifest) -> anyhow::Result<NamespacePath> {
