@@ -115,15 +115,16 @@ async fn parent_edit_retries_refusals_only_if_it_can_clear_them() {
     let proxy = world.restart_operator_behind(ProxyMode::Passthrough, "again").await;
     let nodes = world.operator_client().await;
     let last_index = async || nodes.get_status().await.expect("a status").last_log_index;
-    let wait_until_quiet = async || {
-        eventually("the request was last reconciled a while ago", async || {
-            let states = reconcile_states(&world, "PublishRequest").await;
-            let age = states.first().and_then(|it| it["endedSecondsAgo"].as_u64());
-            ensure(age >= Some(4), age)
-        })
-        .await;
-    };
-    wait_until_quiet().await;
+    eventually(
+        "the request and both namespaces were last reconciled a while ago",
+        async || {
+            let mut states = reconcile_states(&world, "PublishRequest").await;
+            states.extend(reconcile_states(&world, "ConfigNamespace").await);
+            let ages: Vec<_> = states.iter().map(|it| it["endedSecondsAgo"].as_u64()).collect();
+            ensure(ages.len() == 3 && ages.iter().all(|age| *age >= Some(4)), ages)
+        },
+    )
+    .await;
 
     let (index, calls) = (last_index().await, calls_about(&proxy, "publishrequests/refused"));
     let namespaces = world.api::<ConfigNamespace>();
