@@ -1,6 +1,7 @@
 //! Builds the `responses` section of each route in the `OpenAPI` document.
 
-use utoipa::openapi::schema::AnyOfBuilder;
+use utoipa::openapi::extensions::Extensions;
+use utoipa::openapi::schema::OneOfBuilder;
 use utoipa::openapi::{
     ContentBuilder, HeaderBuilder, ObjectBuilder, Ref, Response, ResponseBuilder, ResponsesBuilder, Schema, Type,
 };
@@ -92,12 +93,17 @@ fn value_or_page_response() -> Response {
 
 /// The response under `/effective`: all values of a namespace, or one.
 fn view_or_value_response() -> Response {
+    let [page, value] = ["EffectivePage", "EffectiveValueView"].map(Ref::from_schema_name);
+    // Generated clients depend on `oneOf`, whose forms must not overlap. The builder has no method for `not`.
+    let mut exclusion = Extensions::default();
+    exclusion.insert("not".to_owned(), serde_json::json!({"anyOf": [page, value]}));
     let plain = ObjectBuilder::new().description(Some("with `plain=true`, a member for each key"));
-    let json = AnyOfBuilder::new()
-        .item(Ref::from_schema_name("EffectivePage"))
-        .item(Ref::from_schema_name("EffectiveValueView"))
-        .item(plain);
-    let json = ContentBuilder::new().schema(Some(Schema::AnyOf(json.build())));
+    let json = OneOfBuilder::new()
+        .item(page)
+        .item(value)
+        .item(plain.extensions(Some(exclusion)));
+    let json = ContentBuilder::new().schema(Some(Schema::OneOf(json.build())));
+
     ResponseBuilder::new()
         .description("a page of values with their origins, all values as an object or a text file, or one value")
         .content("application/json", json.build())

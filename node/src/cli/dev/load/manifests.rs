@@ -103,7 +103,7 @@ fn add_file(file: &File, manifests: &mut Manifests) -> anyhow::Result<usize> {
     let documents = split_documents(&text);
     for document in documents
         .iter()
-        .filter(|it| it.text.contains(API_GROUP) || has_served_kind(&it.text))
+        .filter(|it| it.text.contains(API_GROUP) || has_served_kind(it.text))
     {
         let objects = document.objects();
         for object in objects.map_err(|error| anyhow::anyhow!("{name}:{}: {}", error.line, error.message))? {
