@@ -26,9 +26,9 @@ use crate::http::extract::context::{
     RequestContext, bad_parameter, not_found, reject_namespace_parameters, storage_problem,
 };
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
-use crate::http::first_read;
 use crate::http::response::{negotiate, reply};
 use crate::http::served::Served;
+use crate::http::{first_read, nested_keys};
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 
@@ -135,7 +135,7 @@ async fn read_value(
     }
 
     let Some((digest, version)) = found else {
-        let mut response = missing_key_response(ctx, read_point);
+        let mut response = missing_key_response(app, ctx, read_point);
         served.set_headers(&mut response);
         return Ok(response);
     };
@@ -197,8 +197,8 @@ fn json_document(version: &Version) -> Vec<u8> {
 }
 
 /// Builds a 404 with the freshness headers, so that a client can long-poll for the key from that index.
-fn missing_key_response(ctx: &RequestContext, read_point: ReadPoint) -> Response<Body> {
-    let mut problem = not_found();
+fn missing_key_response(app: &App, ctx: &RequestContext, read_point: ReadPoint) -> Response<Body> {
+    let mut problem = nested_keys::explain(app, ctx, not_found());
     problem.instance = Some(ctx.path().to_owned());
     problem.trace_id = Some(ctx.trace.id().to_owned());
     let mut response = reply::problem(&problem);
