@@ -36,7 +36,7 @@ async fn count_calls(installation: &Installation, names: &[&str]) -> f64 {
 
 /// Approves a request while the operator is stopped. Returns the seconds from its start until the value is readable, and
 /// the calls about requests until it is idle.
-async fn restart(installation: &mut Installation, value: &str) -> (f64, f64) {
+async fn restart(installation: &mut Installation, company: &Company, value: &str) -> (f64, f64) {
     let about_requests = ["GET publishrequests", "LIST publishrequests", "PATCH publishrequests"];
     let digest = installation.submit("other", value).await;
     installation.stop_operator();
@@ -48,7 +48,7 @@ async fn restart(installation: &mut Installation, value: &str) -> (f64, f64) {
     let seconds = started.elapsed().as_secs_f64();
 
     company::wait_archived(installation, value).await;
-    installation.wait_idle().await;
+    installation.wait_idle_among(company.config_namespaces()).await;
     (seconds, count_calls(installation, &about_requests).await - calls_before)
 }
 
@@ -108,11 +108,11 @@ async fn run(company: &Company) {
     Box::pin(company.create_teams(&installation)).await;
     writeln!(std::io::stdout(), "\n| {company} | Result |\n|---|---|").expect("stdout is open");
 
-    let (seconds_before, calls_before) = Box::pin(restart(&mut installation, "first")).await;
+    let (seconds_before, calls_before) = Box::pin(restart(&mut installation, company, "first")).await;
     installation.stop_operator();
     Box::pin(company.copy_request(&installation, "first")).await;
     installation.start_operator();
-    let (seconds, calls) = Box::pin(restart(&mut installation, "second")).await;
+    let (seconds, calls) = Box::pin(restart(&mut installation, company, "second")).await;
     let result = format!(
         "{:.2}×: {seconds:.1} s against {seconds_before:.1} s",
         seconds / seconds_before

@@ -245,15 +245,25 @@ impl Installation {
 
     /// Waits until no `ConfigNamespace` has been reconciled for longer than the operator batches changes.
     pub(crate) async fn wait_idle(&self) {
+        self.wait_idle_among(0).await;
+    }
+
+    /// Like [`Self::wait_idle`], for so many `ConfigNamespace`s that some are always due for their periodic reconcile.
+    pub(crate) async fn wait_idle_among(&self, objects: usize) {
+        // In one interval, about one object in 200 is due.
+        let allowed = objects / 100;
         let mut previous = None;
         loop {
             let metrics = scrape(&self.operator_metrics).await;
             let is_count = |line: &&str| line.contains("reconciles_total") && line.contains("ConfigNamespace");
-            let counts = Some(metrics.lines().filter(is_count).collect::<String>());
-            if counts == previous {
+            let counts = metrics.lines().filter(is_count);
+            let count: usize = counts
+                .filter_map(|line| line.rsplit_once(' ')?.1.parse::<usize>().ok())
+                .sum();
+            if previous.is_some_and(|previous| count <= previous + allowed) {
                 return;
             }
-            previous = counts;
+            previous = Some(count);
             tokio::time::sleep(Duration::from_millis(1500)).await;
         }
     }

@@ -29,7 +29,7 @@ pub(super) struct Company {
 impl fmt::Display for Company {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { teams, requests } = self;
-        let namespaces = 2 * teams;
+        let namespaces = self.config_namespaces();
         write!(
             formatter,
             "{teams} teams, {namespaces} ConfigNamespaces, {requests} finished requests"
@@ -53,6 +53,10 @@ fn request_json(name: &str) -> Value {
 }
 
 impl Company {
+    pub(super) const fn config_namespaces(&self) -> usize {
+        2 * self.teams
+    }
+
     pub(super) fn delegations(&self) -> Vec<Value> {
         let delegate = |name| json!({"kubernetesNamespace": name, "paths": [format!("/{name}")]});
         (0..self.teams).map(team_name).map(delegate).collect()
@@ -66,7 +70,7 @@ impl Company {
         let creating = futures::stream::iter(0..self.teams);
         let create = async |number| Box::pin(create_team(number, installation)).await;
         creating.for_each_concurrent(CONCURRENCY, create).await;
-        installation.wait_idle().await;
+        installation.wait_idle_among(self.config_namespaces()).await;
     }
 
     /// Gives the teams their history: copies of the request `name`, with its archived status. Publishing each would take
