@@ -147,7 +147,7 @@ async fn run(company: &Company) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes an hour; make bench-history runs it"]
+#[ignore = "takes hours; make bench-history runs it"]
 async fn measure_history() {
     let number = |name: &str, default: &str| setting(name, default).parse().expect("a number");
     let company = Company {
