@@ -194,6 +194,11 @@ impl<'a, V: StateView> Context<'a, V> {
         self.view.live_head(namespace, key).map_err(ApplyError::Storage)
     }
 
+    /// The number of the key's live version, or 0 if it has none.
+    pub(crate) fn live_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<u64, V> {
+        Ok(self.live_head(namespace, key)?.map_or(0, |live| live.number))
+    }
+
     pub(crate) fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<Option<Draft>, V> {
         self.view.draft(namespace, key).map_err(ApplyError::Storage)
     }

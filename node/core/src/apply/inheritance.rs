@@ -102,35 +102,9 @@ pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) ->
     Some(stored_text::final_key_overrides(&path_or_placeholder(view, caller)))
 }
 
-/// Rejects a direct write whose `effect` needs approval.
-pub(crate) fn check_effect_needs_no_approval<V: StateView>(
-    context: &Context<'_, V>,
-    effect: Option<&Effect>,
-    caller: &Caller,
-) -> ApplyResult<(), V> {
-    check_needs_no_approval(context, effect, Some(caller), |_| true)
-}
-
-/// Rejects the undo of a direct write if its `effect` needs the approval of people. An undo never waits for a machine's
-/// approval.
-pub(crate) fn check_undo_needs_no_approval<V: StateView>(
-    context: &Context<'_, V>,
-    effect: Option<&Effect>,
-    caller: &Caller,
-) -> ApplyResult<(), V> {
-    check_needs_no_approval(context, effect, Some(caller), |rule| !rule.machines)
-}
-
-/// Rejects a deploy whose `effect` needs approval.
-pub(crate) fn check_deploy_needs_no_approval<V: StateView>(
-    context: &Context<'_, V>,
-    effect: Option<&Effect>,
-) -> ApplyResult<(), V> {
-    check_needs_no_approval(context, effect, None, |_| true)
-}
-
-/// A deploy has no `caller`.
-fn check_needs_no_approval<V: StateView>(
+/// Rejects a direct write whose `effect` needs approval, counting the approver rules to which `applies` says yes. A
+/// deploy has no `caller`.
+pub(super) fn check_needs_no_approval<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
     caller: Option<&Caller>,
@@ -209,7 +183,7 @@ pub(crate) fn check_not_frozen<V: StateView>(
     context: &Context<'_, V>,
     request: Option<&PublishRequest>,
     effect: Option<&Effect>,
-    caller: &Caller,
+    caller: Option<&Caller>,
 ) -> Result<(), Rejection> {
     let cluster = context.cluster()?;
     let frozen = effect.and_then(|effect| match request {
@@ -219,7 +193,7 @@ pub(crate) fn check_not_frozen<V: StateView>(
     let Some((view, hold)) = frozen else {
         return Ok(());
     };
-    let detail = if can_reveal_path(view, Some(caller)) {
+    let detail = if can_reveal_path(view, caller) {
         format!("it changes the values of {}, and {hold}", view.path())
     } else {
         effect::FROZEN_DESCENDANT_MESSAGE.to_owned()

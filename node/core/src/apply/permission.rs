@@ -49,7 +49,7 @@ fn check_permission<V: StateView>(context: &Context<'_, V>, command: &Command) -
                 context,
                 Some(&review.request),
                 effect.as_ref(),
-                &review.reviewer,
+                Some(&review.reviewer),
             )?)
         }
         Command::UndoRequest(command) => {

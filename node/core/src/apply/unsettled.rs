@@ -41,12 +41,7 @@ pub(super) fn check_request_reveals_settled_values<V: StateView>(
     lineage: &Lineage,
 ) -> ApplyResult<(), V> {
     let edit = match request.spec() {
-        Some(_) => Some(Edit::Values(
-            request
-                .effective_changes()
-                .map(|change| (change.key, change.value))
-                .collect(),
-        )),
+        Some(_) => Some(Edit::Values(request.effective_values())),
         None => lineage.first().and_then(|own| request.to_edit(own)),
     };
     edit.map_or(Ok(()), |edit| check_reveals_settled_values(context, lineage, &edit))
@@ -217,13 +212,13 @@ pub(super) fn check_not_final_beneath<V: StateView>(
     })
 }
 
-/// Rejects a direct write of a key that an active standby change has set. `last` is the key's last version.
+/// Rejects a direct write of a key that an active standby change has set.
 pub(super) fn check_replaces_no_activation<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &ConfigKey,
-    last: u64,
 ) -> ApplyResult<(), V> {
+    let last = context.last_version(namespace, key)?;
     if last == 0
         || context
             .view
@@ -246,13 +241,14 @@ pub(super) fn check_replaces_no_activation<V: StateView>(
     }
 }
 
-/// Rejects a direct write that adds an override of a key which an ancestor's active standby change has set.
+/// Rejects a direct write of a value that adds an override of a key which an ancestor's active standby change has set.
 pub(super) fn check_overrides_no_activation<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
+    namespace: &NamespacePath,
     key: &ConfigKey,
 ) -> ApplyResult<(), V> {
-    if !context.has(Feature::OneActivation) {
+    if !context.has(Feature::OneActivation) || context.live_head(namespace, key)?.is_some() {
         return Ok(());
     }
     match context.with_history(|history| history.inherited_activation(lineage, key))? {
@@ -274,9 +270,9 @@ pub(super) fn check_request_keeps_activations<V: StateView>(
     let namespace = &request.namespace;
     for change in request.effective_changes() {
         let key = change.key;
-        check_replaces_no_activation(context, namespace, key, context.last_version(namespace, key)?)?;
-        if change.value.is_some() && context.live_head(namespace, key)?.is_none() {
-            check_overrides_no_activation(context, lineage, key)?;
+        check_replaces_no_activation(context, namespace, key)?;
+        if change.value.is_some() {
+            check_overrides_no_activation(context, lineage, namespace, key)?;
         }
     }
     Ok(())

@@ -16,6 +16,7 @@ use crate::verdict::Verdict;
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
 /// The current state of a changed key, against which its verdict is checked.
+#[derive(Clone, Copy)]
 pub(crate) struct ValidationTarget<'a> {
     pub(crate) namespace: &'a NamespacePath,
     pub(crate) lineage: &'a Lineage,
@@ -25,38 +26,27 @@ pub(crate) struct ValidationTarget<'a> {
     pub(crate) effect: Option<&'a Effect>,
 }
 
-impl<'a> ValidationTarget<'a> {
-    /// Builds the target for the keys of `request`. For a change set, `live_version` is 0, since its verdict names no
-    /// live version.
-    pub(crate) fn for_request<V: StateView>(
-        context: &Context<'_, V>,
-        request: &'a PublishRequest,
-        lineage: &'a Lineage,
-        effect: Option<&'a Effect>,
-    ) -> ApplyResult<Self, V> {
-        let namespace = &request.namespace;
-        let single_key_head = request.key().map(|key| context.live_head(namespace, key)).transpose()?;
-        let live_version = single_key_head.flatten().map_or(0, |version| version.number);
-        Ok(Self {
-            namespace,
-            lineage,
-            live_version,
-            effect,
-        })
-    }
+/// Returns the live version that the verdict on `request` names: that of its only key, or 0 for a change set.
+pub(crate) fn live_version_of_request<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+) -> ApplyResult<u64, V> {
+    request
+        .key()
+        .map_or(Ok(0), |key| context.live_version(&request.namespace, key))
 }
 
-/// Checks that `verdict` was made for the current state, and returns its rules for the key. Does not reject violations.
+/// Checks that `verdict` was made for the current state. Does not reject violations.
 pub(crate) fn check_verdict_is_current<V: StateView>(
     context: &Context<'_, V>,
     target: &ValidationTarget<'_>,
     verdict: Option<&Verdict>,
-) -> ApplyResult<KeyRules, V> {
+) -> ApplyResult<(), V> {
     check_views_are_current(context, target.effect, verdict)?;
     let schema_owners = || schema_lineage(iter_lineage(target.lineage));
     let Some(verdict) = verdict else {
         return if schema_owners().next().is_none() {
-            Ok(KeyRules::default())
+            Ok(())
         } else {
             Err(Rejection::VerdictOutdated)?
         };
@@ -76,7 +66,7 @@ pub(crate) fn check_verdict_is_current<V: StateView>(
             Err(Rejection::VerdictOutdated)?;
         }
     }
-    Ok(verdict.rules.clone())
+    Ok(())
 }
 
 /// Rejects a verdict that was made for other effective views than those of `effect`.
@@ -118,29 +108,7 @@ pub(crate) fn check_governance_verdict<V: StateView>(
     Ok(check_violations(verdict.filter(|_| effect.is_some()))?)
 }
 
-/// Like `check_schemas`, but also rejects warnings if the workflow denies them.
-pub(crate) fn check_verdict<V: StateView>(
-    context: &Context<'_, V>,
-    target: &ValidationTarget<'_>,
-    verdict: Option<&Verdict>,
-) -> ApplyResult<KeyRules, V> {
-    let rules = check_schemas(context, target, verdict)?;
-    check_warnings(target.lineage, verdict)?;
-    Ok(rules)
-}
-
-/// Like `check_verdict_is_current`, but also rejects schema violations.
-pub(crate) fn check_schemas<V: StateView>(
-    context: &Context<'_, V>,
-    target: &ValidationTarget<'_>,
-    verdict: Option<&Verdict>,
-) -> ApplyResult<KeyRules, V> {
-    let rules = check_verdict_is_current(context, target, verdict)?;
-    check_violations(verdict)?;
-    Ok(rules)
-}
-
-fn check_violations(verdict: Option<&Verdict>) -> Result<(), Rejection> {
+pub(super) fn check_violations(verdict: Option<&Verdict>) -> Result<(), Rejection> {
     match verdict.filter(|verdict| !verdict.violations.is_empty()) {
         Some(verdict) => Err(Rejection::ValidationFailed {
             violations: verdict.violations.clone(),
@@ -149,7 +117,8 @@ fn check_violations(verdict: Option<&Verdict>) -> Result<(), Rejection> {
     }
 }
 
-fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Rejection> {
+/// Rejects warnings if the workflow denies them.
+pub(super) fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Rejection> {
     if !effective_workflow(iter_lineage(lineage)).denies_warnings() {
         return Ok(());
     }

@@ -2,7 +2,7 @@
 
 pub(super) mod activation;
 pub(super) mod approval;
-mod composition;
+pub(super) mod composition;
 pub(super) mod decide;
 pub(super) mod extension;
 mod machine_review;

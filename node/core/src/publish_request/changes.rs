@@ -292,6 +292,13 @@ impl PublishRequest {
         self.changes().filter(|change| !change.is_unchanged)
     }
 
+    /// The keys of [`Self::effective_changes`], each with its new value or `None` for a deletion.
+    pub(crate) fn effective_values(&self) -> Vec<(&ConfigKey, Option<&ConfigValue>)> {
+        self.effective_changes()
+            .map(|change| (change.key, change.value))
+            .collect()
+    }
+
     /// The changes that undo this published request, provided that none of its keys has changed since.
     pub fn inverse_changes(&self) -> impl Iterator<Item = KeyChange> {
         self.effective_changes().filter_map(|change| {

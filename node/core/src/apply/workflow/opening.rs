@@ -12,12 +12,12 @@ use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, check_not_erased, granting_groups, invalid_field, live_digest,
     load_retained_version,
 };
-use crate::apply::folders::check_folder_owners;
 use crate::apply::inheritance::compute_effect;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
-use crate::apply::unsettled::{check_request_keeps_activations, check_request_reveals_settled_values, search};
-use crate::apply::validation::{ValidationTarget, check_protected, check_verdict, rules_for_key};
+use crate::apply::unsettled::{check_request_keeps_activations, search};
+use crate::apply::validation::rules_for_key;
+use crate::apply::write_rules::{KeyWrite, Stage, Write, WriteKind};
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
@@ -27,7 +27,6 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{effective_workflow, is_authorized, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::publish_request::PublishingOptions;
 use crate::publish_request::{
     KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Requirements, StepKind,
     Subject, spec_digest,
@@ -42,10 +41,8 @@ use crate::webhook::WebhookEvent;
 
 use super::composition::{keys_of_open_requests, permanent_digest};
 use super::decide::{check_rule_count, find_revision_mismatch};
-use super::publish::check_not_final;
 use super::revision;
-use super::spec::check_key_count;
-use super::terms::{self, check_terms};
+use super::terms;
 
 /// The inputs for opening a publish request. `caller` must already be authorized to submit.
 pub(crate) struct Submission<'a> {
@@ -59,6 +56,18 @@ pub(crate) struct Submission<'a> {
     pub(crate) requested_at: Timestamp,
     pub(crate) resubmits: Option<RequestId>,
     pub(crate) verdict: Option<&'a Verdict>,
+}
+
+impl<'a> Submission<'a> {
+    const fn to_write(&self) -> Write<'a> {
+        let (spec, is_object) = (self.spec, self.object.is_some());
+        Write::new(
+            WriteKind::Submit { spec, is_object },
+            self.namespace,
+            self.lineage,
+            self.verdict,
+        )
+    }
 }
 
 /// One key of a request that is being opened.
@@ -89,6 +98,19 @@ enum InitialState {
     AlreadyPublished,
     /// The given request already published this object's spec. Publishing it again would revert later changes.
     AlreadyApplied(Box<PublishRequest>),
+}
+
+/// Checks the rules that need only the names of the keys in `spec`, before a [`Submission`] is built from it.
+pub(crate) fn check_submitted_keys<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+    lineage: &Lineage,
+    spec: &RequestSpec,
+    is_object: bool,
+) -> ApplyResult<(), V> {
+    let keys: Vec<KeyWrite<'_>> = spec.keys().map(|key| (key, None)).collect();
+    let write = Write::new(WriteKind::Submit { spec, is_object }, namespace, lineage, None);
+    write.check(context, Stage::Start, &keys)
 }
 
 pub(crate) fn open_request<V: StateView>(
@@ -122,7 +144,7 @@ pub(crate) fn open_request<V: StateView>(
     };
     let restored = find_instant_rollback(context, &submission, effect.as_ref())?;
 
-    let Submission { caller, lineage, .. } = submission;
+    let (caller, lineage, write) = (submission.caller, submission.lineage, submission.to_write());
     let mut request = build_request(context, submission, keys, contributors, &initial_state)?;
     let earlier = revision::link(context, caller, &mut request)?;
     if request.is_standby() {
@@ -134,7 +156,7 @@ pub(crate) fn open_request<V: StateView>(
     }
 
     if let Some(effect) = &effect {
-        check_request_reveals_settled_values(context, &request, lineage)?;
+        write.check(context, Stage::End, &request.effective_values())?;
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
@@ -492,34 +514,18 @@ fn validate_changes<V: StateView>(
     submission: &Submission<'_>,
     keys: &[ProposedChange],
 ) -> ApplyResult<Option<Effect>, V> {
-    check_key_count(submission.lineage, changed_keys(keys).count())?;
-    // The namespace's `autoUndo` is no reason to reject a request that did not ask for it.
-    let terms = PublishingOptions {
-        auto_undo: submission.spec.terms.auto_undo,
-        ..terms::with_defaults(submission.spec.terms, submission.lineage, false)
-    };
-    check_terms(terms, submission.lineage, context.time)?;
+    let changes: Vec<KeyWrite<'_>> = changed_keys(keys).map(|key| (&key.change.key, key.value())).collect();
+    let write = submission.to_write();
+    write.check(context, Stage::Values, &changes)?;
+
     let edit = Edit::Values(keys.iter().map(|key| (&key.change.key, key.value())).collect());
-    let written = changed_keys(keys).map(|key| &key.change.key).collect();
+    let written = changes.iter().map(|(key, _)| *key).collect();
     let compute = || Effect::compute_for_request(context.view, submission.lineage, &edit, &written);
     let effect = compute_effect(context, submission.verdict, compute)?;
-    let target = ValidationTarget {
-        namespace: submission.namespace,
-        lineage: submission.lineage,
-        live_version: keys.first().map_or(0, ProposedChange::live_version),
-        effect: effect.as_ref(),
-    };
-    let changes = changed_keys(keys).map(|key| (&key.change.key, key.value()));
-    check_folder_owners(context, submission.namespace, changes, terms)?;
-    check_verdict(context, &target, submission.verdict)?;
-    for (key, value) in changed_keys(keys).filter_map(|key| Some((&key.change.key, key.value()?))) {
-        check_not_final(context, submission.lineage, key)?;
-        let protection = check_protected(&rules_for_key(submission.verdict, key), key, value);
-        if protection.is_err() && submission.object.is_some() {
-            Err(Rejection::PlainSecretInObject { key: key.clone() })?;
-        }
-        protection?;
-    }
+    let live_version = keys.first().map_or(0, ProposedChange::live_version);
+    write
+        .with_effect(effect.as_ref(), live_version)
+        .check(context, Stage::Effect, &changes)?;
     Ok(effect)
 }
 

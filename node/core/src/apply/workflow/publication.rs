@@ -5,18 +5,14 @@ use std::collections::BTreeMap;
 use crate::access::Action;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_groups, invalid_field};
-use crate::apply::folders::check_folder_owners;
 use crate::apply::governance::change::GovernanceAudit;
 use crate::apply::governance::enact;
 use crate::apply::governance::owner;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
-use crate::apply::unsettled::{
-    check_request_keeps_activations, check_request_reveals_settled_values, check_urgent_carries_no_new_failure,
-};
-use crate::apply::validation::{
-    ValidationTarget, check_governance_verdict, check_protected, check_verdict, rules_for_key,
-};
+use crate::apply::unsettled::check_request_reveals_settled_values;
+use crate::apply::validation::{check_governance_verdict, live_version_of_request, rules_for_key};
+use crate::apply::write_rules::{Stage, Write, WriteKind};
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::Feature;
 use crate::effect::Effect;
@@ -32,10 +28,9 @@ use crate::stored_text::StoredText;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::composition::{bases_for_audit, check_replaces_nothing_unseen};
+use super::composition::bases_for_audit;
 use super::machine_review::record_passed_rules;
-use super::publish::{Lifetime, NewVersion, check_not_final, publish_version};
-use super::spec::check_key_count;
+use super::publish::{Lifetime, NewVersion, publish_version};
 
 /// The principal in whose name a request is published.
 #[derive(Clone, Copy)]
@@ -93,12 +88,31 @@ pub(crate) struct Publication<'a> {
     pub(crate) effect: Option<&'a Effect>,
 }
 
+impl Publication<'_> {
+    const fn to_write(&self) -> Write<'_> {
+        let request = &*self.request;
+        Write::new(
+            WriteKind::Publish(request),
+            &request.namespace,
+            self.lineage,
+            self.verdict,
+        )
+    }
+}
+
+/// What publishing did to one key of a request.
+struct PublishedKey {
+    version: u64,
+    is_sensitive: bool,
+    /// `None` if the key had its value already.
+    change: Option<AuditChange>,
+}
+
 pub(crate) fn publish_request<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     publication: Publication<'_>,
 ) -> ApplyResult<(), V> {
-    check_request_reveals_settled_values(context, publication.request, publication.lineage)?;
     match &publication.request.subject {
         Subject::Key(_) => publish_keys(context, journal, publication),
         Subject::Governance(change) => {
@@ -112,81 +126,122 @@ pub(crate) fn publish_request<V: StateView>(
 fn publish_keys<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    publication: Publication<'_>,
+    mut publication: Publication<'_>,
 ) -> ApplyResult<(), V> {
-    let Publication {
-        request,
-        lineage,
-        publisher,
-        approvers,
-        verdict,
-        effect,
-    } = publication;
+    let keys = publication.request.effective_values();
+    publication.to_write().check(context, Stage::Start, &keys)?;
+    publication.to_write().check(context, Stage::Values, &keys)?;
+    let reviewed_bases = close_review(context, journal, &mut publication)?;
 
-    if request.is_unreviewed() && request.activates().is_none() {
-        check_request_keeps_activations(context, request, lineage)?;
-    }
-    check_replaces_nothing_unseen(context, request)?;
-    check_urgent_carries_no_new_failure(context, request)?;
-    let values = request.effective_changes().map(|change| (change.key, change.value));
-    check_folder_owners(context, &request.namespace, values, request.terms)?;
+    let live_version = live_version_of_request(context, publication.request)?;
+    let write = publication.to_write().with_effect(publication.effect, live_version);
+    write.check(context, Stage::Effect, &publication.request.effective_values())?;
 
-    record_passed_rules(journal, request, lineage, &context.cluster()?.identity);
-    let reviewed_bases = bases_for_audit(context, request)?;
-    rebase(context, request)?;
-    let namespace = &request.namespace;
-    check_key_count(lineage, request.effective_changes().count())?;
-    let target = ValidationTarget::for_request(context, request, lineage, effect)?;
-    check_verdict(context, &target, verdict)?;
+    let published = write_versions(context, journal, &publication, &write, &reviewed_bases)?;
+    mark_published(context, &mut publication, &published)?;
+    record_publication(context, journal, &publication, published)
+}
 
-    let (mut versions, mut changes) = (Vec::new(), Vec::new());
+/// Audits how the request has passed its review, and bases it on the current versions. Returns the versions that its
+/// reviewers saw, where the audit log must name them.
+fn close_review<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    publication: &mut Publication<'_>,
+) -> ApplyResult<BTreeMap<ConfigKey, u64>, V> {
+    record_passed_rules(
+        journal,
+        publication.request,
+        publication.lineage,
+        &context.cluster()?.identity,
+    );
+    let reviewed_bases = bases_for_audit(context, publication.request)?;
+    rebase(context, publication.request)?;
+    Ok(reviewed_bases)
+}
+
+/// Writes a new version of each key that the request changes. Returns a result for every key that it lists.
+fn write_versions<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    publication: &Publication<'_>,
+    write: &Write<'_>,
+    reviewed_bases: &BTreeMap<ConfigKey, u64>,
+) -> ApplyResult<Vec<PublishedKey>, V> {
+    let (request, namespace) = (&*publication.request, &publication.request.namespace);
+    let lifetime = request
+        .terms
+        .expires_after
+        .map_or(Lifetime::Permanent, Lifetime::ExpiresAfter);
+
+    let mut published = Vec::new();
     for change in request.changes() {
-        let (key, rules) = (change.key, rules_for_key(verdict, change.key));
-        let is_sensitive = rules.is_masked() || change.is_sensitive;
+        let key = change.key;
+        let is_sensitive = rules_for_key(publication.verdict, key).is_masked() || change.is_sensitive;
         if change.is_unchanged {
-            versions.push((change.base_version, is_sensitive));
+            published.push(PublishedKey {
+                version: change.base_version,
+                is_sensitive,
+                change: None,
+            });
             continue;
         }
-        if let Some(value) = change.value {
-            check_not_final(context, lineage, key)?;
-            check_protected(&rules, key, value)?;
-        }
 
+        write.check(context, Stage::End, &[(key, change.value)])?;
         let live = context.live_head(namespace, key)?;
         let new = NewVersion {
             namespace,
             key,
             live_version: live.map_or(0, |version| version.number),
             value: change.value.cloned(),
-            published_by: publisher.principal(),
+            published_by: publication.publisher.principal(),
             request_id: Some(&request.id),
-            approvers: approvers.clone(),
+            approvers: publication.approvers.clone(),
             is_sensitive,
-            lifetime: request
-                .terms
-                .expires_after
-                .map_or(Lifetime::Permanent, Lifetime::ExpiresAfter),
+            lifetime,
         };
-        let version = publish_version(context, journal, lineage, new)?;
-        versions.push((version.number, is_sensitive));
-        changes.push(AuditChange {
-            rests_on: reviewed_bases.get(key).copied(),
-            ..AuditChange::from_versions(live.as_ref(), &version)
+        let version = publish_version(context, journal, publication.lineage, new)?;
+        published.push(PublishedKey {
+            version: version.number,
+            is_sensitive,
+            change: Some(AuditChange {
+                rests_on: reviewed_bases.get(key).copied(),
+                ..AuditChange::from_versions(live.as_ref(), &version)
+            }),
         });
     }
+    Ok(published)
+}
 
-    for (index, (version, is_sensitive)) in versions.into_iter().enumerate() {
-        request.set_published_version(index, version, is_sensitive);
+/// Records in the request what it has published, and what that has replaced.
+fn mark_published<V: StateView>(
+    context: &Context<'_, V>,
+    publication: &mut Publication<'_>,
+    published: &[PublishedKey],
+) -> ApplyResult<(), V> {
+    let request = &mut *publication.request;
+    for (index, key) in published.iter().enumerate() {
+        request.set_published_version(index, key.version, key.is_sensitive);
     }
-    if let Some(effect) = effect {
-        // Record the inherited values that this request replaces. An undo is allowed only if it reveals the same values
-        // again.
+    if let Some(effect) = publication.effect {
+        // An undo is allowed only if it reveals the same inherited values again.
         let inherited = replaced_inherited_values(context, request, effect)?;
         request.inheritance.get_or_insert_default().inherited = inherited;
     }
 
     request.state = RequestState::Published;
-    request.steps.push(publisher.published_step(context));
+    request.steps.push(publication.publisher.published_step(context));
+    Ok(())
+}
+
+/// Adds the audit events, webhook deliveries and other rows that follow from a published request.
+fn record_publication<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    publication: &Publication<'_>,
+    published: Vec<PublishedKey>,
+) -> ApplyResult<(), V> {
+    let (request, lineage) = (&*publication.request, publication.lineage);
     journal.put_all(applied_spec_row(request));
 
     // Pull requests that were merged up to the last one used here cannot cover another request.
@@ -199,11 +254,14 @@ fn publish_keys<V: StateView>(
     } else {
         AuditAction::ConfigPublished
     };
-    let event = publisher.audit_event(context, journal, action, request, lineage);
+    let event = publication
+        .publisher
+        .audit_event(context, journal, action, request, lineage);
+    let changes = published.into_iter().filter_map(|key| key.change);
     for ((position, requested), change) in (1..).zip(request.effective_changes()).zip(changes) {
         journal.record_event(event.clone().for_change(&requested, position).change(change));
     }
-    journal.index_for_descendants(effect);
+    journal.index_for_descendants(publication.effect);
     journal.enqueue_webhooks(context, lineage, webhook_event(request.operation()))
 }
 
@@ -277,6 +335,7 @@ fn apply_governance_change<V: StateView>(
         effect,
     } = publication;
 
+    check_request_reveals_settled_values(context, request, lineage)?;
     check_governance_verdict(context, effect, verdict)?;
     let namespace = lineage.first().ok_or_else(|| namespace_missing_rejection(request))?;
     let audit = match change {

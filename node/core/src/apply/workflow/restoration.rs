@@ -8,6 +8,7 @@ use crate::entry::{Expiry, Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::state::StateView;
 use crate::unsettled::History;
+use crate::value::ConfigValue;
 
 /// What an undo does to one key.
 pub(crate) struct Restoration {
@@ -20,6 +21,11 @@ pub(crate) struct Restoration {
 }
 
 impl Restoration {
+    /// The value that the undo restores, now or once a covering value has ended.
+    pub(crate) fn value(&self) -> Option<&ConfigValue> {
+        self.version.as_ref()?.value.as_ref()
+    }
+
     /// The version whose value the undo publishes again.
     pub(crate) fn written(&self) -> Option<&Version> {
         self.covering.as_ref().or(self.version.as_ref())

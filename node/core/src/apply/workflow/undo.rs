@@ -7,17 +7,14 @@ use std::collections::BTreeSet;
 use super::restoration::{Restoration, plan_restorations};
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
-use crate::apply::context::{
-    ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, check_not_erased, load_retained_version,
-};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_not_erased, load_retained_version};
 use crate::apply::folders::check_restored_keys;
 use crate::apply::inheritance::{effect_of_edit, final_override_reason, path_or_placeholder};
 use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::refusal::{Refusal, describe_unsettled};
 use crate::apply::unsettled::search;
-use crate::apply::validation::{
-    ValidationTarget, check_protected, check_schemas, check_verdict_is_current, rules_for_key,
-};
+use crate::apply::validation::{live_version_of_request, rules_for_key};
+use crate::apply::write_rules::{Stage, Write, WriteKind};
 use crate::stored_text::{self, StoredText};
 
 use crate::audit::{AuditAction, AuditChange};
@@ -35,7 +32,7 @@ use crate::unsettled::{Changed, History};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::publish::{NewVersion, check_not_final, publish_version};
+use super::publish::{NewVersion, publish_version};
 
 /// The inputs for undoing a request. The caller must already be authorized.
 pub(crate) struct UndoInput<'a> {
@@ -359,7 +356,7 @@ fn legacy_is_inherited_value_approved<V: StateView>(
     Ok(true)
 }
 
-/// Restores all keys atomically in this log entry. Neither a freeze nor warnings block an undo.
+/// Restores all keys atomically in this log entry.
 pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput<'_>) -> ApplyResult<StateUpdate, V> {
     let (request, lineage) = (&undo.request, undo.lineage);
     let principal = undo.caller.as_ref().map(|(caller, _)| caller.principal().clone());
@@ -378,42 +375,34 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     let effect = check_undo_effect(context, &with_window, lineage, caller, undo.verdict)?;
     let effect = effect.as_ref();
 
+    let changes = request.undoable_changes(context.view).map_err(ApplyError::Storage)?;
     let is_exact = is_exact_restore(context, request, lineage, effect)?;
-    let views = undo.verdict.and_then(|verdict| verdict.views.as_ref());
-    let target = ValidationTarget::for_request(context, request, lineage, effect)?;
-    if is_exact && !views.is_some_and(|views| views.forbids_undo) {
-        check_verdict_is_current(context, &target, undo.verdict)?;
-    } else {
-        check_schemas(context, &target, undo.verdict)?;
-    }
+    let kind = WriteKind::UndoRequest { request, is_exact };
+    let write = Write::new(kind, &request.namespace, lineage, undo.verdict);
+    let keys: Vec<_> = changes.iter().map(|change| (change.key, None)).collect();
+    write.check(context, Stage::Start, &keys)?;
+    write.check(context, Stage::Values, &keys)?;
+    let write = write.with_effect(effect, live_version_of_request(context, request)?);
+    write.check(context, Stage::Effect, &keys)?;
 
     let mut event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, &principal, &request.namespace);
     if let Some((caller, groups)) = &undo.caller {
         event = event.caller(caller, groups.clone());
     }
-    let changes = request.undoable_changes(context.view).map_err(ApplyError::Storage)?;
     let event = event
         .for_request(request)
         .limit_set(changes.len())
         .comment(undo.comment.clone());
 
     let mut journal = Journal::new(context);
-    // Before cluster version 3, an exact restore may store a secret in plain text, so keep allowing that there.
-    let allows_plain = is_exact && effect.is_none();
     let restorations = plan_restorations(
         context,
         &request.namespace,
         changes.iter().map(|change| (change.key, change.base_version)),
     )?;
     for ((position, requested), restoration) in (1..).zip(&changes).zip(restorations) {
-        let change = restore_key(
-            context,
-            &mut journal,
-            &undo,
-            (requested, restoration),
-            &principal,
-            allows_plain,
-        )?;
+        write.check(context, Stage::End, &[(requested.key, restoration.value())])?;
+        let change = restore_key(context, &mut journal, &undo, requested, &restoration, &principal)?;
         journal.record_event(event.clone().for_change(requested, position).change(change));
     }
 
@@ -438,8 +427,7 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
 }
 
 /// Returns whether no value or schema of an affected view has changed since `request` was published. The undo then
-/// restores exactly the state that reviewers compared the request with, and is allowed even if that state lacked a
-/// required key.
+/// restores exactly the state that reviewers compared the request with.
 fn is_exact_restore<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -494,23 +482,12 @@ fn restore_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     undo: &UndoInput<'_>,
-    (requested, restoration): (&RequestedChange<'_>, Restoration),
+    requested: &RequestedChange<'_>,
+    restoration: &Restoration,
     principal: &Principal,
-    allows_plain: bool,
 ) -> ApplyResult<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);
-
     let rules = rules_for_key(undo.verdict, key);
-    if let Some(value) = restoration.version.as_ref().and_then(|version| version.value.as_ref()) {
-        check_key_is_not_namespace(context, namespace, key)?;
-        // A final key hides the restored value as it hid the temporary one, and must not keep the other keys from ending.
-        if !(undo.request.awaits_expiry() && context.has(Feature::OneActivation)) {
-            check_not_final(context, undo.lineage, key)?;
-        }
-        if !allows_plain {
-            check_protected(&rules, key, value)?;
-        }
-    }
     let live = context.live_head(namespace, key)?;
     let published = load_retained_version(context, namespace, key, requested.base_version + 1)?;
     let new = NewVersion {

@@ -3,23 +3,18 @@
 //! A dry run tells whether the rules allow the deploy, and so ignores the changes that it would wait for.
 
 use crate::apply::StateUpdate;
-use crate::apply::caller::Caller;
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, invalid_field};
-use crate::apply::folders::check_folder_owners;
-use crate::apply::inheritance::{check_deploy_needs_no_approval, check_not_frozen, effect_of_write};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
+use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::unsettled::{check_overrides_no_activation, check_reveals_settled_values};
-use crate::apply::validation::{ValidationTarget, check_verdict, rules_for_key};
-use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final, publish_version};
-use crate::apply::workflow::terms::reject_hold;
+use crate::apply::validation::rules_for_key;
+use crate::apply::workflow::publish::{Lifetime, NewVersion, publish_version};
+use crate::apply::write_rules::{Stage, Write, WriteKind};
 use crate::audit::{AuditAction, AuditChange};
 use crate::deploy::{DeployBase, DeployRecord, DeployScopes, refuse_secret, withheld_from_config_maps};
 use crate::effect::{Edit, Effect};
-use crate::hold::Hold;
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::PublishDeploy;
-use crate::publish_request::PublishingOptions;
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 use crate::text::{is_invisible, truncate};
@@ -48,10 +43,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishDep
     let index = context.position.index;
     let record = DeployRecord { namespace, index };
     if !command.changes.is_empty() {
-        if check_bases(context, &lineage, command)? {
+        let write = Write::new(WriteKind::Deploy, namespace, &lineage, command.verdict.as_ref());
+        if check_bases(context, &write, command)? {
             journal.put_all(record.trial_row());
         }
-        let effect = check_rules(context, &lineage, command)?;
+        let effect = check_rules(context, &write, command)?;
         write_versions(context, &mut journal, &lineage, command)?;
         journal.index_for_descendants(effect.as_ref());
     }
@@ -79,9 +75,10 @@ fn check_scope(lineage: &Lineage, command: &PublishDeploy) -> Result<(), Rejecti
 /// Returns whether the deploy is a trial.
 fn check_bases<V: StateView>(
     context: &Context<'_, V>,
-    lineage: &Lineage,
+    write: &Write<'_>,
     command: &PublishDeploy,
 ) -> ApplyResult<bool, V> {
+    let lineage = write.lineage();
     let withheld = withheld_from_config_maps(lineage);
     let mut is_trial = false;
     for (key, change) in &command.changes {
@@ -102,43 +99,33 @@ fn check_bases<V: StateView>(
         if let Some(obstacle) = base.find_obstacle(key, change.before) {
             Err(obstacle)?;
         }
-        check_reveals_settled_values(context, lineage, &Edit::single_value(key, change.value.as_ref()))?;
-        if base.value.is_none() && change.value.is_some() {
-            check_overrides_no_activation(context, lineage, key)?;
-        }
+        write.check(context, Stage::Start, &[(key, change.value.as_ref())])?;
     }
     Ok(is_trial)
 }
 
-/// Checks freezes last, so that nobody waits for the end of one only to be refused.
+/// Returns the effect of the deploy.
 fn check_rules<V: StateView>(
     context: &Context<'_, V>,
-    lineage: &Lineage,
+    write: &Write<'_>,
     command: &PublishDeploy,
 ) -> ApplyResult<Option<Effect>, V> {
-    let (namespace, verdict, operator) = (&command.namespace, command.verdict.as_ref(), Caller::operator());
-    for (key, _) in command.values().filter(|(_, value)| value.is_some()) {
-        check_key_is_not_namespace(context, namespace, key)?;
-        check_not_final(context, lineage, key)?;
-    }
-    let effect = effect_of_write(context, lineage, &Edit::Values(command.values().collect()), verdict)?;
-    check_deploy_needs_no_approval(context, effect.as_ref())?;
+    let keys: Vec<_> = command.values().collect();
+    write.check(context, Stage::Values, &keys)?;
+
+    let effect = effect_of_write(
+        context,
+        write.lineage(),
+        &Edit::Values(keys.clone()),
+        command.verdict.as_ref(),
+    )?;
     // Only the verdict for a single key names its live version.
-    let first_key = command.changes.keys().next();
-    let live = first_key
-        .map(|key| context.live_head(namespace, key))
-        .transpose()?
-        .flatten();
-    let target = ValidationTarget {
-        namespace,
-        lineage,
-        live_version: live.map_or(0, |version| version.number),
-        effect: effect.as_ref(),
-    };
-    check_verdict(context, &target, verdict)?;
-    check_folder_owners(context, namespace, command.values(), PublishingOptions::default())?;
-    reject_hold(context.find_hold(|now| Hold::find(None, lineage, now)))?;
-    check_not_frozen(context, None, effect.as_ref(), &operator)?;
+    let live_version = keys
+        .first()
+        .map_or(Ok(0), |(key, _)| context.live_version(&command.namespace, key))?;
+    let write = write.with_effect(effect.as_ref(), live_version);
+    write.check(context, Stage::Effect, &keys)?;
+    write.check(context, Stage::End, &keys)?;
     Ok(effect)
 }
 

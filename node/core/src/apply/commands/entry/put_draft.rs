@@ -9,7 +9,7 @@ use crate::apply::context::{
 };
 use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::validation::{ValidationTarget, check_protected, check_verdict_is_current};
+use crate::apply::validation::{ValidationTarget, check_protected, check_verdict_is_current, rules_for_key};
 use crate::audit::{AuditAction, AuditChange};
 use crate::effect::Edit;
 use crate::entry::Draft;
@@ -78,17 +78,17 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
 }
 
 fn check_value<V: StateView>(context: &Context<'_, V>, command: &PutDraft, lineage: &Lineage) -> ApplyResult<(), V> {
-    let live = context.live_head(&command.namespace, &command.key)?;
     let edit = Edit::single_value(&command.key, Some(&command.value));
     let effect = effect_of_write(context, lineage, &edit, command.verdict.as_ref())?;
     let target = ValidationTarget {
         namespace: &command.namespace,
         lineage,
-        live_version: live.map_or(0, |live| live.number),
+        live_version: context.live_version(&command.namespace, &command.key)?,
         effect: effect.as_ref(),
     };
     // A draft may violate the schema, but must still not store a secret in plain text.
-    let rules = check_verdict_is_current(context, &target, command.verdict.as_ref())?;
+    check_verdict_is_current(context, &target, command.verdict.as_ref())?;
+    let rules = rules_for_key(command.verdict.as_ref(), &command.key);
     check_protected(&rules, &command.key, &command.value)?;
     Ok(())
 }

@@ -3,28 +3,18 @@
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::{Caller, check_channel};
-use crate::apply::context::{
-    ApplyError, ApplyResult, Context, Lineage, authorize, check_key_is_not_namespace, granting_groups, live_digest,
-};
-use crate::apply::folders::check_folder_owners;
-use crate::apply::inheritance::{check_effect_needs_no_approval, check_not_frozen, effect_of_write};
+use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, granting_groups, live_digest};
+use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::unsettled::{
-    check_overrides_no_activation, check_replaces_no_activation, check_reveals_settled_values,
-};
-use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
-use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final, publish_version};
-use crate::apply::workflow::terms::reject_hold;
+use crate::apply::validation::rules_for_key;
+use crate::apply::workflow::publish::{Lifetime, NewVersion, publish_version};
+use crate::apply::write_rules::{Stage, Write, WriteKind};
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
 use crate::effect::Edit;
 use crate::entry::VersionHead;
-use crate::hold::Hold;
-use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{approver_rules, effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::{Precondition, PutEntry};
-use crate::publish_request::PublishingOptions;
 use crate::state::StateView;
 use crate::stored_text::StoredText;
 use crate::webhook::WebhookEvent;
@@ -34,8 +24,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Publish, &lineage, &command.namespace)?;
     check_channel(&lineage, &caller, true)?;
-    check_no_approval_needed(&lineage, &command.namespace, &command.key)?;
-    check_key_is_not_namespace(context, &command.namespace, &command.key)?;
+
+    let (keys, verdict) = ([(&command.key, Some(&command.value))], command.verdict.as_ref());
+    let write = Write::new(WriteKind::Put(&caller), &command.namespace, &lineage, verdict);
+    write.check(context, Stage::Start, &keys)?;
 
     let live = context.live_head(&command.namespace, &command.key)?;
     check_precondition(command.expected, live_digest(live.as_ref()))?;
@@ -45,34 +37,27 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         return Ok(StateUpdate::unchanged(written_outcome(live)));
     }
 
-    check_not_final(context, &lineage, &command.key)?;
-    let edit = Edit::single_value(&command.key, Some(&command.value));
-    let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
-    check_effect_needs_no_approval(context, effect.as_ref(), &caller)?;
-    let target = ValidationTarget {
-        namespace: &command.namespace,
-        lineage: &lineage,
-        live_version: live.as_ref().map_or(0, |live| live.number),
-        effect: effect.as_ref(),
-    };
-    let rules = check_verdict(context, &target, command.verdict.as_ref())?;
-    check_protected(&rules, &command.key, &command.value)?;
+    write.check(context, Stage::Values, &keys)?;
+    let effect = effect_of_write(context, &lineage, &Edit::Values(keys.to_vec()), verdict)?;
+    let live_version = live.as_ref().map_or(0, |live| live.number);
+    let write = write.with_effect(effect.as_ref(), live_version);
+    write.check(context, Stage::Effect, &keys)?;
 
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,
-        live_version: target.live_version,
+        live_version,
         value: Some(command.value.clone()),
         published_by: caller.principal(),
         request_id: None,
         approvers: Vec::new(),
-        is_sensitive: rules.is_masked(),
+        is_sensitive: rules_for_key(verdict, &command.key).is_masked(),
         lifetime: Lifetime::Permanent,
     };
     publish_unreviewed(
         context,
         &caller,
-        &target,
+        &write,
         new,
         live.as_ref(),
         &UnreviewedWriteKind::DIRECT,
@@ -103,25 +88,6 @@ impl UnreviewedWriteKind {
     };
 }
 
-/// Rejects a direct write to a namespace whose workflow requires approval, or of a key that has an approver rule.
-pub(crate) fn check_no_approval_needed(
-    lineage: &Lineage,
-    namespace: &NamespacePath,
-    key: &ConfigKey,
-) -> Result<(), Rejection> {
-    let cause = if effective_workflow(iter_lineage(lineage)).require_approval {
-        String::new()
-    } else if let Some((_, rule)) = approver_rules(lineage).find(|(_, rule)| rule.matches(key)) {
-        format!("workflow.approvers requires {rule}")
-    } else {
-        return Ok(());
-    };
-    Err(Rejection::ApprovalRequired {
-        namespace: namespace.clone(),
-        cause,
-    })
-}
-
 /// Checks an `If-Match` or `If-None-Match` precondition against the `current` digest.
 pub(crate) fn check_precondition(expected: Precondition, current: Option<Digest>) -> Result<(), Rejection> {
     let is_met = match expected {
@@ -137,37 +103,25 @@ pub(crate) fn check_precondition(expected: Precondition, current: Option<Digest>
     }
 }
 
-/// Publishes `new` without review, unless a freeze applies, and records the audit event and webhook deliveries.
+/// Checks the last rules of `write`, publishes `new` without review, and records the audit event and webhook deliveries.
 pub(crate) fn publish_unreviewed<V: StateView>(
     context: &Context<'_, V>,
     caller: &Caller,
-    target: &ValidationTarget<'_>,
+    write: &Write<'_>,
     new: NewVersion<'_>,
     live: Option<&VersionHead>,
     kind: &UnreviewedWriteKind,
 ) -> ApplyResult<StateUpdate, V> {
-    let ValidationTarget { lineage, effect, .. } = *target;
-    reject_hold(context.find_hold(|now| Hold::find(None, lineage, now)))?;
-    check_not_frozen(context, None, effect, caller)?;
+    let (lineage, namespace, key) = (write.lineage(), new.namespace, new.key);
+    write.check(context, Stage::End, &[(key, new.value.as_ref())])?;
+
     let mut journal = Journal::new(context);
-    let (namespace, key) = (new.namespace, new.key);
-    check_folder_owners(
-        context,
-        namespace,
-        [(key, new.value.as_ref())],
-        PublishingOptions::default(),
-    )?;
-    check_reveals_settled_values(context, lineage, &Edit::single_value(key, new.value.as_ref()))?;
-    if live.is_none() && new.value.is_some() {
-        check_overrides_no_activation(context, lineage, key)?;
-    }
     let version = publish_version(context, &mut journal, lineage, new)?;
-    check_replaces_no_activation(context, namespace, key, version.number - 1)?;
     let change = AuditChange::from_versions(live, &version);
     let groups = granting_groups(&caller.actor, Action::Publish, lineage);
     let event = AuditEventBuilder::new(kind.action, caller.principal(), namespace).caller(caller, groups);
     journal.record_event(event.key(key).change(change).comment(kind.comment.clone()));
-    journal.index_for_descendants(effect);
+    journal.index_for_descendants(write.effect());
     journal.enqueue_webhooks(context, lineage, kind.event)?;
     Ok(journal.finish(written_outcome(&version)))
 }

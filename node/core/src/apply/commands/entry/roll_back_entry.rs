@@ -6,13 +6,12 @@ use std::collections::BTreeSet;
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::{can_channel_manage, check_channel};
-use crate::apply::context::{
-    ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, check_length, new_request_id,
-};
+use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, check_length, new_request_id};
 use crate::apply::inheritance::effect_of_edit;
-use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
+use crate::apply::validation::rules_for_key;
 use crate::apply::workflow::opening::{Submission, load_rollback_target, open_request};
-use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final};
+use crate::apply::workflow::publish::{Lifetime, NewVersion};
+use crate::apply::write_rules::{Stage, Write, WriteKind};
 use crate::audit::AuditAction;
 use crate::effect::{Edit, instant_rollback};
 use crate::proposal::RollBackEntry;
@@ -28,7 +27,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     check_length("comment", command.comment.as_deref(), RequestSpec::MAX_REASON_BYTES)?;
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Rollback, &lineage, &command.namespace)?;
-    check_key_is_not_namespace(context, &command.namespace, &command.key)?;
+
+    let verdict = command.verdict.as_ref();
+    let write = Write::new(WriteKind::Rollback(&caller), &command.namespace, &lineage, verdict);
+    write.check(context, Stage::Start, &[(&command.key, None)])?;
 
     let mut is_instant = instant_rollback::is_enabled_for(&command.key, &lineage);
     let mut effect = None;
@@ -38,7 +40,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         .version(&command.namespace, &command.key, command.to_version);
     if let Some(version) = version.map_err(ApplyError::Storage)?.filter(|_| is_instant) {
         let edit = Edit::single_value(&command.key, version.value.as_ref());
-        effect = effect_of_edit(context, &lineage, &edit, command.verdict.as_ref())?;
+        effect = effect_of_edit(context, &lineage, &edit, verdict)?;
         is_instant = instant_rollback::is_instant(&version, &lineage, effect.as_ref(), context.cluster()?);
     }
     check_channel(&lineage, &caller, is_instant || can_channel_manage(&lineage, &caller))?;
@@ -53,7 +55,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
             caller: &caller,
             requested_at: context.time,
             resubmits: None,
-            verdict: command.verdict.as_ref(),
+            verdict,
         };
         return open_request(context, submission);
     }
@@ -61,27 +63,21 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     let live = context.live_head(&command.namespace, &command.key)?;
     let (namespace, key) = (&command.namespace, &command.key);
     let restored = load_rollback_target(context, namespace, key, live.as_ref(), command.to_version)?;
-    let target = ValidationTarget {
-        namespace: &command.namespace,
-        lineage: &lineage,
-        live_version: live.as_ref().map_or(0, |live| live.number),
-        effect: effect.as_ref(),
-    };
-    let rules = check_verdict(context, &target, command.verdict.as_ref())?;
-    if let Some(value) = &restored.value {
-        check_not_final(context, &lineage, &command.key)?;
-        check_protected(&rules, &command.key, value)?;
-    }
+    let keys = [(key, restored.value.as_ref())];
+    write.check(context, Stage::Values, &keys)?;
+    let live_version = live.as_ref().map_or(0, |live| live.number);
+    let write = write.with_effect(effect.as_ref(), live_version);
+    write.check(context, Stage::Effect, &keys)?;
 
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,
-        live_version: target.live_version,
+        live_version,
         value: restored.value,
         published_by: caller.principal(),
         request_id: None,
         approvers: Vec::new(),
-        is_sensitive: rules.is_masked() || restored.is_sensitive,
+        is_sensitive: rules_for_key(verdict, &command.key).is_masked() || restored.is_sensitive,
         lifetime: Lifetime::Permanent,
     };
     let note = stored_text::rolled_back_to(command.to_version).followed_by(StoredText::comment_of(command).as_ref());
@@ -90,7 +86,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         event: WebhookEvent::RolledBack,
         comment: Some(note),
     };
-    publish_unreviewed(context, &caller, &target, new, live.as_ref(), &kind)
+    publish_unreviewed(context, &caller, &write, new, live.as_ref(), &kind)
 }
 
 fn rollback_spec(command: &RollBackEntry) -> RequestSpec {

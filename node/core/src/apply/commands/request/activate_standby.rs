@@ -78,7 +78,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         return extension.apply(context, &lineage, end, note.followed_by(comment.as_ref()));
     }
     reject_hold(context.find_hold(|now| standby.current_hold(&lineage, identity, now)))?;
-    check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
+    check_not_frozen(context, Some(&standby), effect.as_ref(), Some(&caller))?;
     let note = stored_text::standby_activated(name, period, &review).followed_by(comment.as_ref());
     let (mut journal, publisher) = (Journal::new(context), Publisher::Manual(&caller, Some(&note)));
     let activation = publish_activation(context, &mut journal, (&standby, &lineage), publisher, period, verdict)?;

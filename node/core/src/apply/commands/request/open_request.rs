@@ -5,10 +5,8 @@ use std::collections::BTreeSet;
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::{can_channel_manage, check_channel};
-use crate::apply::context::{
-    ApplyResult, Context, authorize, check_key_is_not_namespace, invalid_field, new_request_id,
-};
-use crate::apply::workflow::opening::{Submission, open_request};
+use crate::apply::context::{ApplyResult, Context, authorize, invalid_field, new_request_id};
+use crate::apply::workflow::opening::{Submission, check_submitted_keys, open_request};
 use crate::apply::workflow::spec::check_spec;
 use crate::outcome::Rejection;
 use crate::proposal::OpenRequest;
@@ -41,9 +39,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
     if !context.is_dry_run {
         check_channel(&lineage, &caller, can_channel_manage(&lineage, &caller))?;
     }
-    for key in spec.keys() {
-        check_key_is_not_namespace(context, &command.namespace, key)?;
-    }
+    check_submitted_keys(context, &command.namespace, &lineage, &spec, false)?;
     check_resubmitted(context, command)?;
 
     let submission = Submission {

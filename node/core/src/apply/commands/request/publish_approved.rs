@@ -32,7 +32,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
 
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
-    check_not_frozen(context, Some(&review.request), effect, &review.reviewer)?;
+    check_not_frozen(context, Some(&review.request), effect, Some(&review.reviewer))?;
     if let Some(note) = stale_reason(context, &review.request, effect)? {
         // The request stays open if it may be current again once an inherited value has settled.
         check_request_reveals_settled_values(context, &review.request, &review.lineage)?;

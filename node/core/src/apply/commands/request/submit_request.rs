@@ -4,10 +4,10 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::{Caller, check_channel};
 use crate::apply::context::{
-    ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, check_kubernetes_name, check_stamp_field,
-    check_stamped_user, invalid_stamp,
+    ApplyError, ApplyResult, Context, authorize, check_kubernetes_name, check_stamp_field, check_stamped_user,
+    invalid_stamp,
 };
-use crate::apply::workflow::opening::{Submission, open_request};
+use crate::apply::workflow::opening::{Submission, check_submitted_keys, open_request};
 use crate::apply::workflow::revision::ConfigSetName;
 use crate::apply::workflow::spec::check_spec;
 use crate::cluster_version::Feature;
@@ -78,9 +78,7 @@ pub(crate) fn apply_as<V: StateView>(
     let statement = &command.requester.statement;
     authorize(&caller.actor, Action::Submit, &lineage, &path)?;
     check_channel(&lineage, caller, true)?;
-    for key in command.spec.keys() {
-        check_key_is_not_namespace(context, &path, key)?;
-    }
+    check_submitted_keys(context, &path, &lineage, &command.spec, true)?;
 
     let set = ConfigSetName::of_submission(context, statement);
     let last_edit = set.map(|set| set.unpublished_edit(context, &path)).transpose()?;

@@ -6,16 +6,13 @@ use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::commands::entry::put_entry::written_outcome;
 use crate::apply::commands::request::undo_rollout::{check_is_monitored, check_restores_no_secret};
-use crate::apply::context::{
-    ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, check_length, load_retained_version,
-};
-use crate::apply::folders::check_restored_keys;
-use crate::apply::inheritance::{check_undo_needs_no_approval, effect_of_write};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_length, load_retained_version};
+use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::validation::{ValidationTarget, check_schemas};
-use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
-use crate::apply::workflow::restoration::plan_restorations;
+use crate::apply::workflow::publish::{NewVersion, publish_version};
+use crate::apply::workflow::restoration::{Restoration, plan_restorations};
 use crate::apply::workflow::undo::{allows_late_undo, check_unchanged_since, undo_unavailable};
+use crate::apply::write_rules::{Stage, Write, WriteKind};
 use crate::audit::AuditAction;
 use crate::deploy::{DeployProgress, DeployRecord, written_together};
 use crate::effect::Edit;
@@ -104,27 +101,15 @@ pub(super) fn take_back<V: StateView>(
         check_restores_no_secret(context, namespace, key, *base, verdict)?;
     }
     let restorations = plan_restorations(context, namespace, bases.iter().map(|(key, base)| (key, *base)))?;
-    let mut values = Vec::new();
-    for (key, restoration) in bases.keys().zip(&restorations) {
-        let value = restoration.version.as_ref().and_then(|version| version.value.as_ref());
-        if value.is_some() {
-            check_key_is_not_namespace(context, namespace, key)?;
-            check_not_final(context, lineage, key)?;
-            check_restored_keys(context, namespace, [key], written.position.index, written.published_at)?;
-        }
-        values.push((key, value));
-    }
-    let effect = effect_of_write(context, lineage, &Edit::Values(values), verdict)?;
-    check_undo_needs_no_approval(context, effect.as_ref(), &operator)?;
-    let target = ValidationTarget {
-        namespace,
-        lineage,
-        live_version: context
-            .live_head(namespace, &written.key)?
-            .map_or(0, |live| live.number),
-        effect: effect.as_ref(),
-    };
-    check_schemas(context, &target, verdict)?;
+    let keys: Vec<_> = bases.keys().zip(restorations.iter().map(Restoration::value)).collect();
+
+    let write = Write::new(WriteKind::UndoWrite(written), namespace, lineage, verdict);
+    write.check(context, Stage::Start, &keys)?;
+    write.check(context, Stage::Values, &keys)?;
+    let effect = effect_of_write(context, lineage, &Edit::Values(keys.clone()), verdict)?;
+    let write = write.with_effect(effect.as_ref(), context.live_version(namespace, &written.key)?);
+    write.check(context, Stage::Effect, &keys)?;
+    write.check(context, Stage::End, &keys)?;
 
     let mut journal = Journal::new(context);
     let mut last = written.head();
