@@ -7,7 +7,7 @@ use confman_api::namespaces::NamespaceView;
 use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, DeployStatus};
 
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::nodes::NodeConnection;
 use crate::text::sanitize;
 
 pub(crate) fn of(object: &ConfigNamespace) -> &[DeployStatus] {
@@ -45,21 +45,22 @@ pub(crate) fn find_deploying_ancestor(namespaces: &[NamespaceView], path: &Names
     None
 }
 
-/// Returns the warnings about the deploys of all namespaces that the user may read.
-pub(crate) async fn read_warnings(nodes: &NodeConnection) -> Result<Vec<Warning>, ClientError> {
+/// Returns the warnings about the deploys of `namespaces`.
+pub(crate) async fn read_warnings(
+    nodes: &NodeConnection,
+    namespaces: &[NamespaceView],
+) -> Result<Vec<Warning>, ClientError> {
     let codes = [
         Warning::DEPLOYS_BLOCKED,
         Warning::DEPLOYS_BLOCKED_BY_REVIEW,
         Warning::UNAPPROVED_DEPLOYS,
     ];
     let mut warnings = Vec::<Warning>::new();
-    for listed in collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await? {
-        if accepts_deploys(&listed) {
-            // A listing reads no requests, so it lacks these warnings.
-            let namespace = nodes.client.get_namespace(&listed.path).await?;
-            let effective = namespace.and_then(|namespace| namespace.effective);
-            warnings.extend(effective.into_iter().flat_map(|effective| effective.warnings));
-        }
+    for listed in namespaces.iter().filter(|listed| accepts_deploys(listed)) {
+        // A listing reads no requests, so it lacks these warnings.
+        let namespace = nodes.client.get_namespace(&listed.path).await?;
+        let effective = namespace.and_then(|namespace| namespace.effective);
+        warnings.extend(effective.into_iter().flat_map(|effective| effective.warnings));
     }
     warnings.retain(|warning| codes.contains(&warning.code.as_str()));
     Ok(warnings)

@@ -1,14 +1,16 @@
 //! Lists the deploys that a protected descendant blocks, and those that are accepted without the approval that they would
 //! need today.
 
+use confman_api::namespaces::NamespaceView;
+
 use super::finding::Finding;
 use crate::client::nodes::NodeConnection;
 use crate::objects::deploys::read_warnings;
 
 const CHECK_NAME: &str = "deploys";
 
-pub(super) async fn check(nodes: &NodeConnection) -> Vec<Finding> {
-    let Ok(warnings) = Box::pin(read_warnings(nodes)).await else {
+pub(super) async fn check(nodes: &NodeConnection, namespaces: &[NamespaceView]) -> Vec<Finding> {
+    let Ok(warnings) = Box::pin(read_warnings(nodes, namespaces)).await else {
         let why = "the namespaces that accept deploys cannot be read";
         return vec![Finding::skipped(CHECK_NAME, why)];
     };

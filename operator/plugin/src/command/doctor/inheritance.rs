@@ -26,7 +26,7 @@ pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
             let mut findings = check_namespaces(&namespaces);
             findings.extend(unmeetable_rules(&namespaces));
             findings.extend(Box::pin(super::folders::check(nodes, &namespaces)).await);
-            findings.extend(Box::pin(super::deploys::check(nodes)).await);
+            findings.extend(Box::pin(super::deploys::check(nodes, &namespaces)).await);
             findings
         }
         Err(_) => vec![Finding::skipped(
