@@ -44,6 +44,13 @@ pub enum Retyped {
 }
 
 impl Object {
+    /// Returns whether the spec has a field by which Confman's objects are known despite a wrong `apiVersion`. Another
+    /// project may use the same kind, but hardly with the same fields.
+    pub fn has_confman_fields(&self) -> bool {
+        let mut fields = ["namespaceRef", "clusterRef", "rootAdmins"].into_iter();
+        fields.any(|field| self.json["spec"].get(field).is_some())
+    }
+
     /// Lists the JSON pointers of the fields that kubectl does not send as they are written.
     pub fn retyped(&self) -> impl Iterator<Item = (&str, Retyped)> {
         self.positions

@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use confman_api::client::{Client, ClientOptions, Credential, GovernedResult, NewValue, Precondition};
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_formats::export::Values;
 use confman_formats::options::{CredentialPolicy, Options};
@@ -119,7 +120,7 @@ pub(super) async fn publish(url: &str, api_key: &str, namespaces: &Namespaces) -
         // If a key and a folder have one name, the older keeps it. Of keys that are published together, the shorter does.
         let mut by_depth = BTreeMap::<usize, Vec<_>>::new();
         for (key, value) in &namespace.values {
-            let depth = key.shown().to_string().matches('/').count();
+            let depth = key.as_str().matches(FOLDER_SEPARATOR).count();
             by_depth.entry(depth).or_default().push((key, value));
         }
         for values in by_depth.into_values() {

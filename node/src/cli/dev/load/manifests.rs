@@ -123,13 +123,9 @@ fn add_object(file: &str, object: Object, manifests: &mut Manifests) -> anyhow::
     let field = |pointer: &str| object.json.pointer(pointer)?.as_str();
     let place = format!("{file}:{}", object.line("/kind", None));
     if !field("/apiVersion").is_some_and(|version| version.starts_with(API_GROUP)) {
-        // Another project may use the same kind, but hardly with the same fields.
-        let has_our_fields = field("/spec/namespaceRef/name")
-            .or(field("/spec/clusterRef/name"))
-            .is_some();
         let is_served = matches!(field("/kind"), Some("ConfigSet" | "ConfigNamespace"));
         anyhow::ensure!(
-            !(is_served && has_our_fields),
+            !(is_served && object.has_confman_fields()),
             "{place}: the apiVersion must be {API_GROUP}v1alpha1"
         );
         return Ok(false);

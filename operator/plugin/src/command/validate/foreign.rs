@@ -53,11 +53,7 @@ pub(super) fn unchecked_object(file: &str, object: &Object) -> Option<Finding> {
     let json = &object.json;
     let kind = json["kind"].as_str().unwrap_or_default();
     let (severity, pointer, message) = if OUR_KINDS.iter().any(|ours| ours.eq_ignore_ascii_case(kind)) {
-        // Another project may use the same kind, but hardly with the same fields.
-        let has_our_fields = ["namespaceRef", "clusterRef", "rootAdmins"]
-            .into_iter()
-            .any(|field| json["spec"].get(field).is_some());
-        let severity = if has_our_fields {
+        let severity = if object.has_confman_fields() {
             Severity::Skipped
         } else {
             Severity::Unknown
