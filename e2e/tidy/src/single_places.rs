@@ -12,7 +12,7 @@ struct Rule {
     advice: &'static str,
 }
 
-const RULES: [Rule; 4] = [
+const RULES: [Rule; 5] = [
     Rule {
         scope: "operator/",
         context: &[],
@@ -56,6 +56,23 @@ const RULES: [Rule; 4] = [
         // Admission must also read the marks of an update that is not stored yet.
         places: &["operator/src/config_map", "operator/src/admission/config_map/deploy.rs"],
         advice: "ask `Standing` instead of reading the marks of a ConfigMap",
+    },
+    Rule {
+        scope: "operator/plugin/",
+        context: &[],
+        // The plugin also names the annotations in its messages, and sets the one of consent.
+        fragments: &[
+            "is_adopted(&",
+            "is_paused(&",
+            "consents_to(",
+            "adopter(",
+            "owner_name(",
+            "(ADOPT_ANNOTATION)",
+            "(PAUSED_ANNOTATION)",
+            "(PROJECTION_OWNER_ANNOTATION)",
+        ],
+        places: &[],
+        advice: "ask `Standing`, or its `Marks` if there is no ConfigNamespace yet",
     },
     Rule {
         scope: "operator/src/",
@@ -132,6 +149,14 @@ mod tests {
             let inline_test = format!("#[cfg(test)]\nmod tests {{\n{code}");
             assert_eq!(count("operator/src/tasks/new.rs", &inline_test), 0, "{code}");
         }
+    }
+
+    #[test]
+    fn plugin_may_name_a_mark_but_not_read_it() {
+        let count = |code| count("operator/plugin/src/new.rs", code);
+        assert_eq!(count("adoption::is_paused(&map.metadata)"), 1);
+        assert_eq!(count("map.annotations().get(PROJECTION_OWNER_ANNOTATION)"), 1);
+        assert_eq!(count("format!(\"remove {ADOPT_ANNOTATION}\")"), 0);
     }
 
     #[test]

@@ -16,7 +16,7 @@ use kube::api::{ApiResource, DynamicObject, GroupVersionKind};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-pub use self::origin::{Origin, TEMPLATE_HASH_LABEL, owns};
+pub use self::origin::{Origin, TEMPLATE_HASH_LABEL, controller_of, owns};
 pub use self::strategy::UpdateBlocker;
 use crate::pod_template::{self, Reference};
 

@@ -5,7 +5,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
-use super::{NEXT_OWNER_ANNOTATION, annotation, consents_to, is_adopted, is_overwritten, is_paused, owner_name};
+use super::{NEXT_OWNER_ANNOTATION, adopter, annotation, consents_to, is_overwritten, is_paused, owner_name};
+use crate::workload::controller_of;
 
 /// The field manager of the operator.
 pub const FIELD_MANAGER: &str = "confman-operator";
@@ -23,6 +24,39 @@ pub struct Standing {
     /// Whether it is adopted, and an update that admission has missed has changed it since the last write.
     pub is_overwritten: bool,
     pub accepts_deploys: bool,
+}
+
+/// The part of a [`Standing`] that a `ConfigMap` tells by itself. It serves callers that have yet to find or create the
+/// `ConfigNamespace`. Each name is that of a `ConfigNamespace`.
+#[derive(Clone, Copy, Debug)]
+pub struct Marks<'a> {
+    /// The one that has last written it.
+    pub writer: Option<&'a str>,
+    /// The one that may adopt it, or has adopted it.
+    pub consent: Option<&'a str>,
+    /// The one that has adopted it.
+    pub adopter: Option<&'a str>,
+    pub is_paused: bool,
+}
+
+impl<'a> Marks<'a> {
+    pub fn of(map: &'a ObjectMeta) -> Self {
+        Self {
+            writer: owner_name(map),
+            consent: consents_to(map),
+            adopter: adopter(map),
+            is_paused: is_paused(map),
+        }
+    }
+
+    /// The one that writes it, or will once it has adopted it.
+    pub fn claimant(self) -> Option<&'a str> {
+        self.writer.or(self.consent)
+    }
+
+    pub const fn is_adopted(self) -> bool {
+        self.adopter.is_some()
+    }
 }
 
 /// Whose a `ConfigMap` is.
@@ -68,13 +102,14 @@ impl Standing {
     /// Like [`Self::of`], but cannot tell whether it is overwritten.
     pub fn of_metadata(owner: &ConfigNamespace, map: &ObjectMeta) -> Self {
         let (own_name, name) = (owner.name_any(), map.name.as_deref().unwrap_or_default());
-        let has_consented = consents_to(map) == Some(&own_name);
-        let is_handed_over = owner_name(map).is_some_and(|marked| marked != own_name);
-        let adoption = if (is_listed_as_adopted(owner, name) && !is_handed_over) || (has_consented && is_adopted(map)) {
+        let marks = Marks::of(map);
+        let has_consented = marks.consent == Some(&own_name);
+        let is_handed_over = marks.writer.is_some_and(|writer| writer != own_name);
+        let adoption = if (is_listed_as_adopted(owner, name) && !is_handed_over) || marks.adopter == Some(&own_name) {
             Adoption::Done
         } else if !has_consented {
             Adoption::None
-        } else if owner_name(map).is_none() {
+        } else if marks.writer.is_none() {
             Adoption::Awaited
         } else {
             Adoption::Consented
@@ -84,9 +119,11 @@ impl Standing {
         Self {
             claim: find_claim(&own_name, map, adoption, has_label),
             adoption,
-            was_projected: owner_name(map).map_or(has_label || adoption == Adoption::Done, |marked| marked == own_name),
+            was_projected: marks
+                .writer
+                .map_or(has_label || adoption == Adoption::Done, |writer| writer == own_name),
             is_held: held.any(|held| held.name == name),
-            is_paused: is_paused(map),
+            is_paused: marks.is_paused,
             is_overwritten: false,
             accepts_deploys: accepts_deploys(&owner.spec.projections, name),
         }
@@ -105,13 +142,12 @@ impl Standing {
 /// Without any mark, the operator must have written the `ConfigMap` with the projection label. The label is required because
 /// the operator also writes `ConfigMap`s that are not projections.
 fn find_claim(own_name: &str, map: &ObjectMeta, adoption: Adoption, has_label: bool) -> Claim {
-    let mut owners = map.owner_references.iter().flatten();
-    if let Some(controller) = owners.find(|owner| owner.controller == Some(true)) {
+    if let Some(controller) = controller_of(map) {
         return Claim::Controller(format!("{} {}", controller.kind, controller.name));
     }
     let mut managers = map.managed_fields.iter().flatten();
     let is_generated = has_label && managers.any(|entry| entry.manager.as_deref() == Some(FIELD_MANAGER));
-    match owner_name(map).or(consents_to(map)) {
+    match Marks::of(map).claimant() {
         Some(name) if name == own_name => Claim::Own,
         Some(other) if annotation(map, NEXT_OWNER_ANNOTATION) == Some(own_name) => Claim::Promised(other.to_owned()),
         Some(other) => Claim::Other(other.to_owned()),

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use confman_crds::WorkloadRef;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::ObjectMeta;
 
 /// The labels by which a `ReplicaSet` is named, with the kind of its owner.
@@ -29,10 +30,15 @@ impl fmt::Display for Origin<'_> {
     }
 }
 
+/// Returns the owner that manages `object`. Kubernetes allows at most one.
+pub fn controller_of(object: &ObjectMeta) -> Option<&OwnerReference> {
+    let mut owners = object.owner_references.iter().flatten();
+    owners.find(|owner| owner.controller == Some(true))
+}
+
 impl<'a> Origin<'a> {
     pub fn of(pod: &'a ObjectMeta) -> Option<Self> {
-        let mut owners = pod.owner_references.iter().flatten();
-        let owner = owners.find(|owner| owner.controller == Some(true))?;
+        let owner = controller_of(pod)?;
         let label = |name: &str| pod.labels.as_ref()?.get(name);
         let (parent, suffix) = owner.name.rsplit_once('-').unwrap_or_default();
         for (name, kind) in REPLICA_SET_LABELS {

@@ -3,7 +3,7 @@
 use confman_api::value::ConfigValue;
 use confman_crds::ConfigNamespace;
 use confman_formats::find_credential;
-use confman_translate::config_map::standing::{accepted_projections, accepts_deploys};
+use confman_translate::config_map::standing::{Marks, Standing};
 use confman_translate::{adoption, changes};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -41,7 +41,7 @@ pub(super) async fn plan(
     let Some(stored) = read_adopted(connection, name, is_required).await? else {
         return Ok(None);
     };
-    let owner_name = adoption::consents_to(&stored.metadata).unwrap_or_default();
+    let owner_name = Marks::of(&stored.metadata).adopter.unwrap_or_default();
     let owner = connection.find::<ConfigNamespace>(owner_name).await?;
     let Some(owner) = owner.filter(|owner| projection::find(owner, name).is_some()) else {
         return Ok(None);
@@ -62,9 +62,10 @@ pub(super) async fn plan(
     }
 
     // The spec does not tell, because turning it on can wait for approval.
-    if accepts_deploys(accepted_projections(&owner), name) {
+    let standing = Standing::as_accepted(&owner, &stored);
+    if standing.accepts_deploys {
         Box::pin(dry_run(connection, stored, rendered, &mut planned)).await?;
-    } else if !planned.diff.is_empty() && !adoption::is_paused(&stored.metadata) {
+    } else if !planned.diff.is_empty() && !standing.is_paused {
         planned.errors.push(format!(
             "this edit would be ignored, while the rest of the deploy applies. Set acceptDeploys on the projection, or \
              submit it for review first: {} --rendered FILE",
@@ -77,7 +78,7 @@ pub(super) async fn plan(
 
 async fn read_adopted(connection: &Connection, name: &str, is_required: bool) -> Result<Option<ConfigMap>, Failure> {
     let error = match connection.api::<ConfigMap>().get_opt(name).await {
-        Ok(found) => return Ok(found.filter(|map| adoption::is_adopted(&map.metadata))),
+        Ok(found) => return Ok(found.filter(|map| Marks::of(&map.metadata).is_adopted())),
         Err(error) => error,
     };
     let failure = kube_failure(&format!("read ConfigMap {name}"), &error);

@@ -7,10 +7,11 @@ use std::path::Path;
 
 use confman_api::ids::ConfigKey;
 use confman_api::value::ConfigValue;
-use confman_crds::{ConfigNamespace, DeployState, PROJECTION_OWNER_ANNOTATION, Projection, ProjectionFormat};
+use confman_crds::{ConfigNamespace, DeployState, Projection, ProjectionFormat};
 use confman_formats::write::to_flat_text;
 use confman_formats::{Entry, Format, ImportResult};
 use confman_translate::adoption;
+use confman_translate::config_map::standing::Marks;
 use confman_translate::rollout::config_maps_of;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -36,7 +37,7 @@ enum Source {
 
 impl Source {
     fn of(map: &ConfigMap) -> Self {
-        if adoption::is_paused(&map.metadata) {
+        if Marks::of(&map.metadata).is_paused {
             Self::Paused
         } else if adoption::deploy_status(&map.metadata).is_some_and(|status| status.state == DeployState::Refused) {
             Self::RefusedDeploy
@@ -70,8 +71,7 @@ impl AdoptedEdit {
         let Some(map) = connection.find::<ConfigMap>(name).await? else {
             return Ok(None);
         };
-        if adoption::is_adopted(&map.metadata)
-            && let Some(owner) = adoption::consents_to(&map.metadata)
+        if let Some(owner) = Marks::of(&map.metadata).adopter
             && let Some(object) = connection.find::<ConfigNamespace>(owner).await?
             && (owner == namespace || object.spec.path == namespace)
             && let Some(projection) = projection::find(&object, name)
@@ -84,8 +84,9 @@ impl AdoptedEdit {
 
     async fn find_paused(connection: &Connection, map: ConfigMap, namespace: &str) -> Result<Option<Self>, Failure> {
         let name = map.name_any();
-        if adoption::is_paused(&map.metadata)
-            && let Some(owner) = map.annotations().get(PROJECTION_OWNER_ANNOTATION)
+        let marks = Marks::of(&map.metadata);
+        if marks.is_paused
+            && let Some(owner) = marks.writer
             && let Some(object) = connection.find::<ConfigNamespace>(owner).await?
             && (owner == namespace || object.spec.path == namespace)
             && let Some(found) = object

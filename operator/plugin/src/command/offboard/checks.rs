@@ -4,13 +4,11 @@ use std::collections::BTreeSet;
 
 use confman_api::rollout::{RolloutChangeState, RolloutView};
 use confman_api::value::ValueType;
-use confman_crds::{
-    ConfigNamespaceStatus, DELIVERED, DeployState, PAUSED_ANNOTATION, PROJECTION_OWNER_ANNOTATION, ProjectionFormat,
-    RolloutStatus,
-};
+use confman_crds::{ConfigNamespaceStatus, DELIVERED, DeployState, PAUSED_ANNOTATION, ProjectionFormat, RolloutStatus};
 use confman_formats::write::to_flat_text;
 use confman_translate::adoption;
 use confman_translate::config_map::copies::CopyKind;
+use confman_translate::config_map::standing::Marks;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -87,7 +85,7 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
     let expects_published_values = found.is_empty();
     for map in &state.config_maps {
         let name = map.name_any();
-        if adoption::is_paused(&map.metadata) {
+        if Marks::of(&map.metadata).is_paused {
             found.push(format!(
                 "ConfigMap {name} is paused, and may have unreviewed values. Submit them, and resume it once they are \
                  published:\n  {KUBECTL_CONFMAN} import {} --from-configmap {name}\n  kubectl -n {} annotate configmap \
@@ -179,7 +177,7 @@ fn is_updating_pods(status: &ConfigNamespaceStatus) -> bool {
 /// Finds a text that the operator has yet to write, such as after a temporary change that ended while it was down.
 fn find_outdated_file<'m>(state: &State, map: &'m ConfigMap) -> Option<&'m String> {
     let projected = projection::find(state.config_namespace.as_ref()?, &map.name_any())?;
-    if projected.format != ProjectionFormat::Keys || !map.annotations().contains_key(PROJECTION_OWNER_ANNOTATION) {
+    if projected.format != ProjectionFormat::Keys || Marks::of(&map.metadata).writer.is_none() {
         return None;
     }
     for (file, text) in map.data.iter().flatten() {
@@ -294,7 +292,7 @@ fn config_map_warnings(team: &Team, state: &State, map: &ConfigMap) -> Vec<Strin
     let is_protected = ARGO_CD_OPTIONS
         .iter()
         .all(|option| released.annotations().contains_key(*option));
-    if is_protected && adoption::is_adopted(&map.metadata) {
+    if is_protected && Marks::of(&map.metadata).is_adopted() {
         found.push(format!(
             "ConfigMap {name} keeps the annotations that stop Argo CD from pruning it. Once it is in Git again, \
              run:\n  kubectl -n {} annotate configmap {name} {}-",

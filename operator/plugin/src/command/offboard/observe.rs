@@ -9,10 +9,11 @@ use confman_api::readers::ReaderScope;
 use confman_api::rollout::RolloutView;
 use confman_crds::{
     CA_CLUSTER_ANNOTATION, CANARY_LABEL, ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster,
-    PROJECTION_DIGEST_ANNOTATION, PROJECTION_OWNER_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION,
+    PROJECTION_DIGEST_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION,
 };
 use confman_translate::config_map::copies::CopyKind;
-use confman_translate::{adoption, users};
+use confman_translate::config_map::standing::Marks;
+use confman_translate::users;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use kube::api::{ApiResource, DynamicObject};
@@ -138,9 +139,9 @@ impl State {
         let kind = CopyKind::of(&name);
         let mut projections = self.config_namespace.iter().flat_map(|object| &object.spec.projections);
         let is_projection = projections.any(|projection| projection.config_map_name == name);
-        let is_of_team = is_projection || adoption::is_adopted(&map.metadata);
-        let has_values = map.annotations().contains_key(PROJECTION_DIGEST_ANNOTATION)
-            || adoption::consents_to(&map.metadata).is_some();
+        let is_of_team = is_projection || Marks::of(&map.metadata).is_adopted();
+        let has_values =
+            map.annotations().contains_key(PROJECTION_DIGEST_ANNOTATION) || Marks::of(&map.metadata).consent.is_some();
         if !is_of_team && matches!(kind, Some(CopyKind::Canary | CopyKind::Deploy)) {
             self.copies.push(map);
         } else if !is_of_team && kind == Some(CopyKind::Backup) && !has_values {
@@ -242,8 +243,7 @@ fn owner_of(map: &ConfigMap) -> Option<&str> {
     {
         return Some(&owner.name);
     }
-    let marked = map.annotations().get(PROJECTION_OWNER_ANNOTATION).map(String::as_str);
-    marked.or_else(|| adoption::consents_to(&map.metadata))
+    Marks::of(&map.metadata).claimant()
 }
 
 async fn read_workloads(connection: &Connection, team: &Team, state: &mut State) -> Result<(), Failure> {

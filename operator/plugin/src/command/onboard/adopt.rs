@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 
 use confman_api::cluster_version::Feature;
 use confman_crds::{ADOPT_ANNOTATION, ConfigNamespace, Projection};
-use confman_translate::adoption;
+use confman_translate::config_map::standing::Marks;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -63,7 +63,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
         plan.notes.extend(restarts::check_reload(input, workload, &names)?);
     }
     for map in &selection.connected {
-        if adoption::is_adopted(&map.metadata) {
+        if Marks::of(&map.metadata).is_adopted() {
             plan.adoptions.extend(state.projection(&map.name_any()).cloned());
         }
     }
@@ -141,7 +141,7 @@ fn require_cluster_version(input: &Input, state: &State) -> Result<(), Failure> 
 }
 
 fn consents(input: &Input, map: &ConfigMap) -> bool {
-    adoption::consents_to(&map.metadata) == Some(input.name.as_str())
+    Marks::of(&map.metadata).consent == Some(input.name.as_str())
 }
 
 fn plan_consent(input: &Input, state: &State, maps: &[&ConfigMap], plan: &mut Plan) {

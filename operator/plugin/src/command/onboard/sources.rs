@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_crds::PROJECTION_OWNER_ANNOTATION;
 use confman_translate::adoption;
+use confman_translate::config_map::standing::Marks;
 use confman_translate::pod_template::Reference;
+use confman_translate::workload::controller_of;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -102,7 +103,7 @@ pub(super) fn chosen<'s>(
 
 pub(super) fn is_own_projection(input: &Input, state: &State, name: &str) -> bool {
     let map = state.config_maps.get(name);
-    map.is_some_and(|map| map.annotations().get(PROJECTION_OWNER_ANNOTATION) == Some(&input.name))
+    map.is_some_and(|map| Marks::of(&map.metadata).writer == Some(&input.name))
 }
 
 /// Says who else writes `map`, if anyone does.
@@ -113,10 +114,10 @@ pub(super) fn reason_to_keep(state: &State, map: &ConfigMap) -> Option<String> {
     {
         return Some("the operator keeps the CA in it".to_owned());
     }
-    if let Some(owner) = map.annotations().get(PROJECTION_OWNER_ANNOTATION) {
+    if let Some(owner) = Marks::of(&map.metadata).writer {
         return Some(format!("it is a projection of ConfigNamespace {owner}"));
     }
-    if let Some(owner) = map.owner_references().iter().find(|it| it.controller == Some(true)) {
+    if let Some(owner) = controller_of(&map.metadata) {
         return Some(format!("{} {} manages it", owner.kind, owner.name));
     }
     (map.name_any() == ROOT_CA).then(|| "Kubernetes manages it".to_owned())
@@ -125,7 +126,7 @@ pub(super) fn reason_to_keep(state: &State, map: &ConfigMap) -> Option<String> {
 /// Says which controller seems to write `map`. The user can overrule that.
 pub(super) fn reason_to_skip(input: &Input, map: &ConfigMap) -> Option<String> {
     let name = map.name_any();
-    if input.args.config_maps.contains(&name) || adoption::consents_to(&map.metadata).is_some() {
+    if input.args.config_maps.contains(&name) || Marks::of(&map.metadata).consent.is_some() {
         return None;
     }
     let controller = writers::other_controller(map)?;

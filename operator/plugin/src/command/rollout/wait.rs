@@ -10,8 +10,7 @@ use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use confman_crds::ConfigNamespace;
-use confman_translate::adoption::consents_to;
-use confman_translate::config_map::standing::is_listed_as_adopted;
+use confman_translate::config_map::standing::{Adoption, Standing, is_listed_as_adopted};
 use confman_translate::users::{self, User};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -110,7 +109,7 @@ fn select_deployed(
 ) -> Result<Option<ConfigMap>, Failure> {
     let found = found.filter(|map| map.metadata.deletion_timestamp.is_none());
     if !is_listed_as_adopted(object, name) {
-        return Ok(found.filter(|map| consents_to(&map.metadata) == object.metadata.name.as_deref()));
+        return Ok(found.filter(|map| Standing::of(object, map).adoption != Adoption::None));
     }
     found.map(Some).ok_or_else(|| {
         FailureKind::NotFound.with_message(format!(

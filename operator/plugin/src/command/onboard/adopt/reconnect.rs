@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_crds::Projection;
 use confman_translate::adoption;
+use confman_translate::config_map::standing::Marks;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -192,7 +193,7 @@ fn new_projection(input: &Input, state: &State, map: &ConfigMap) -> Result<Proje
 fn has_other_source(input: &Input, state: &State, map: &ConfigMap) -> bool {
     let (published, own) = (published_files(input, state), adoption::entries(map));
     state.config_maps.iter().any(|(name, other)| {
-        let is_generated = is_own_projection(input, state, name) && !adoption::is_adopted(&other.metadata);
+        let is_generated = is_own_projection(input, state, name) && !Marks::of(&other.metadata).is_adopted();
         let entries = adoption::entries(other);
         let has_moved = !has_folder(state, name) && entries.keys().all(|key| published.contains_key(*key));
         !is_generated && has_moved && entries.keys().any(|key| !own.contains_key(*key))

@@ -4,6 +4,7 @@ use confman_api::ids::ConfigKey;
 use confman_api::setting_name::FOLDER_SEPARATOR;
 use confman_crds::ADOPT_ANNOTATION;
 use confman_translate::adoption;
+use confman_translate::config_map::standing::Marks;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -28,7 +29,7 @@ pub(super) fn obstacle(input: &Input, state: &State, map: &ConfigMap) -> Option<
     }
 
     let mut found = Vec::from_iter(reason_to_skip(input, map));
-    if let Some(other) = adoption::consents_to(&map.metadata).filter(|owner| *owner != input.name) {
+    if let Some(other) = Marks::of(&map.metadata).consent.filter(|owner| *owner != input.name) {
         found.push(format!(
             "it is promised to ConfigNamespace {other}. Remove its annotation {ADOPT_ANNOTATION}"
         ));

@@ -1,7 +1,7 @@
 //! Decides what an adoption does with each of the workload's `ConfigMap`s.
 
 use confman_crds::{PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
-use confman_translate::adoption;
+use confman_translate::config_map::standing::Marks;
 use confman_translate::rollout::config_maps_of;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -102,7 +102,7 @@ fn removed_projection(input: &Input, map: &ConfigMap) -> Failure {
         "ConfigMap {name} gets no published values, because its projection was removed.\nAdd that back to \
          spec.projections, and run this again:\n  kubectl -n {namespace} edit confignamespace {owner}"
     )];
-    if !adoption::is_adopted(&map.metadata) {
+    if !Marks::of(&map.metadata).is_adopted() {
         lines.push(format!(
             "To adopt the ConfigMap instead, first remove its marks:\n  \
              kubectl -n {namespace} label configmap {name} {PROJECTION_LABEL}-\n  \

@@ -13,7 +13,8 @@ mod values;
 
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, ReaderRollout, WorkloadRef};
 use confman_translate::adoption::moving::MOVE_ANNOTATION;
-use confman_translate::adoption::{self, NEXT_OWNER_ANNOTATION};
+use confman_translate::adoption::NEXT_OWNER_ANNOTATION;
+use confman_translate::config_map::standing::Marks;
 use kube::ResourceExt as _;
 use serde_json::json;
 
@@ -51,7 +52,7 @@ pub(super) fn extend_plan(
 
     let is_moved = |name: &&String| {
         let map = state.config_maps.get(*name);
-        map.is_some_and(|map| adoption::consents_to(&map.metadata) == Some(input.name.as_str()))
+        map.is_some_and(|map| Marks::of(&map.metadata).consent == Some(input.name.as_str()))
     };
     plan.awaited_maps = names.iter().filter(|name| !is_moved(name)).cloned().collect();
 

@@ -6,8 +6,8 @@ use confman_api::digest::Digest;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_crds::{ConfigNamespace, Projection, PublishRequest, ReaderRollout};
-use confman_translate::adoption;
 use confman_translate::adoption::moving::MOVE_ANNOTATION;
+use confman_translate::config_map::standing::Marks;
 use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
 
@@ -99,9 +99,7 @@ impl Origin {
                 return (record.from == owner).then(|| (object, record.config_maps.clone()));
             }
             let maps = used.iter().filter_map(|name| state.config_maps.get(name));
-            let adopted = maps.filter(|map| {
-                adoption::is_adopted(&map.metadata) && adoption::consents_to(&map.metadata) == Some(owner.as_str())
-            });
+            let adopted = maps.filter(|map| Marks::of(&map.metadata).adopter == Some(&owner));
             let names: Vec<_> = adopted.filter_map(|map| map.metadata.name.clone()).collect();
             let is_chosen = names.iter().any(|name| chosen.is_empty() || chosen.contains(name));
             is_chosen.then_some((object, names))

@@ -4,6 +4,7 @@ use confman_api::ids::ConfigKey;
 use confman_crds::{DeployState, PAUSED_ANNOTATION, ProjectionFormat};
 use confman_translate::adoption;
 use confman_translate::adoption::moving::MOVE_ANNOTATION;
+use confman_translate::config_map::standing::Standing;
 use kube::ResourceExt as _;
 
 use crate::command::onboard::input::Input;
@@ -95,7 +96,7 @@ fn unfinished_changes(input: &Input, state: &State, origin: &Origin) -> Vec<Stri
         ));
     }
 
-    for map in maps.iter().filter(|map| adoption::is_paused(&map.metadata)) {
+    for map in maps.iter().filter(|map| Standing::of(&origin.object, map).is_paused) {
         let name = map.name_any();
         found.push(format!(
             "ConfigMap {name} is paused. Submit its edits, and then remove its annotation {PAUSED_ANNOTATION}:\n  {}",
