@@ -177,15 +177,22 @@ pub(crate) async fn delete_unused(
     Ok(())
 }
 
-/// Deletes the `ConfigMap` `name` if nothing in `namespace` is found to use it.
-pub(crate) async fn delete_unless_used(namespace: &str, name: &str, context: &Context) -> Result<(), Error> {
-    match list_users(namespace, context).await? {
-        Some(users) if find_user(&users, name).is_none() => {
-            let deleted = Writer::new(&context.client, namespace).delete(name, None).await;
-            deleted.map_err(Error::kubernetes("delete a ConfigMap"))
-        }
-        Some(_) | None => Ok(()),
+/// Deletes those of the `ConfigMap`s `names` that nothing in `namespace` is found to use. One failure does not keep the
+/// others from being deleted.
+pub(crate) async fn delete_unless_used(namespace: &str, names: &[&str], context: &Context) -> Result<(), Error> {
+    if names.is_empty() {
+        return Ok(());
     }
+    let Some(users) = list_users(namespace, context).await? else {
+        return Ok(());
+    };
+
+    let writer = Writer::new(&context.client, namespace);
+    let mut result = Ok(());
+    for name in names.iter().filter(|name| find_user(&users, name).is_none()) {
+        result = result.and(writer.delete(name, None).await);
+    }
+    result.map_err(Error::kubernetes("delete a ConfigMap"))
 }
 
 /// Returns `None` if the operator may not list them all. Pods stand in for workloads of other kinds.

@@ -10,6 +10,7 @@ use confman_crds::{CANARY_LABEL, ConfigNamespace};
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::standing::{has_deployer, is_projected};
 use confman_translate::pod_template;
+use confman_translate::workload::controller_of;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
 use kube::api::ListParams;
 use kube::runtime::reflector::ObjectRef;
@@ -126,10 +127,14 @@ async fn release_copies(namespace: &str, untested: &mut BTreeSet<String>, contex
             let followed = Box::pin(follow_original(&writer, copy, &pods, untested)).await;
             results.push(followed.map_err(Error::kubernetes("write the copy of a ConfigMap")));
         }
-        if !is_used {
-            results.push(Box::pin(config_map::delete_unless_used(namespace, &copy.name, context)).await);
-        }
     }
+    let unused: Vec<_> = copies
+        .iter()
+        .map(|copy| copy.name.as_str())
+        .filter(|name| !used.contains(*name))
+        .collect();
+    results.push(Box::pin(config_map::delete_unless_used(namespace, &unused, context)).await);
+
     let canaries: Vec<_> = pods.iter().filter(|pod| is_canary(pod, untested)).collect();
     for pod in next_to_evict(&canaries, &pods) {
         let evicted = deletion::evict(&pod_api, &pod.name_any(), &pod.uid().unwrap_or_default()).await;
@@ -224,11 +229,7 @@ fn next_to_evict<'a>(canaries: &[&'a Pod], pods: &'a [Pod]) -> Vec<&'a Pod> {
 }
 
 fn controller_uid(pod: &Pod) -> Option<&str> {
-    let controller = pod
-        .owner_references()
-        .iter()
-        .find(|owner| owner.controller == Some(true));
-    controller.map(|owner| owner.uid.as_str())
+    controller_of(&pod.metadata).map(|owner| owner.uid.as_str())
 }
 
 fn is_serving(pod: &Pod) -> bool {

@@ -13,9 +13,9 @@ use confman_api::client::OperatorClient;
 use confman_api::ids::ClusterId;
 use confman_api::internal::{NodeStatus, RetireStampKey};
 use confman_crds::ConfmanCluster;
+use confman_translate::workload::controller_of;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Secret;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 
@@ -232,8 +232,7 @@ async fn conflicting_resources(observed: &Observed, context: &Context) -> Result
         let Some(found) = found.map_err(Error::kubernetes("look for an object of the cluster"))? else {
             continue;
         };
-        let is_ours = |owner: &OwnerReference| owner.controller == Some(true) && owner.uid == observed.uid();
-        if !found.owner_references().iter().any(is_ours) {
+        if controller_of(&found.metadata).is_none_or(|owner| owner.uid != observed.uid()) {
             let kind = object.types.as_ref().map_or("", |types| types.kind.as_str());
             conflicts.push(format!("{kind} {}", object.name_any()));
         }

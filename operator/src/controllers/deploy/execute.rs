@@ -170,10 +170,8 @@ pub(super) async fn sync_copies(
 
 async fn delete_unused(owner: &DeployOwner<'_>, names: Vec<String>) -> Result<(), Error> {
     let namespace = owner.object.namespace().unwrap_or_default();
-    for name in names {
-        Box::pin(config_map::delete_unless_used(&namespace, &name, owner.context)).await?;
-    }
-    Ok(())
+    let names: Vec<_> = names.iter().map(String::as_str).collect();
+    Box::pin(config_map::delete_unless_used(&namespace, &names, owner.context)).await
 }
 
 /// Creates a deleted `ConfigMap` again, unless its application was uninstalled with it, or a deployer is to create it.

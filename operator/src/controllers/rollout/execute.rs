@@ -80,7 +80,7 @@ pub(super) async fn execute(
         match step {
             Step::Write(write) => has_written |= write_config_map(owner, write, &mut mirrors).await?,
             Step::DeleteCopy(name) => {
-                Box::pin(config_map::delete_unless_used(&namespace, &name, context)).await?;
+                Box::pin(config_map::delete_unless_used(&namespace, &[&name], context)).await?;
             }
 
             Step::Restart {
