@@ -33,10 +33,10 @@ type Counts = [usize; 3];
 
 /// The fate of all that differs between the first two of `sides`.
 pub(super) fn fate(sides: [&[Line]; 3]) -> Fate {
-    let mut changed = count_lines(sides).into_values().chain(count_pairs(sides).into_values());
-    if keeps(sides) {
+    let changed = count_changes(sides);
+    if has_change(&changed, sides) {
         Fate::Kept
-    } else if changed.all(|[was, became, is]| became >= was || is >= was) {
+    } else if changed.iter().all(|[was, became, is]| became >= was || is >= was) {
         Fate::Dropped
     } else {
         Fate::Edited
@@ -45,9 +45,16 @@ pub(super) fn fate(sides: [&[Line]; 3]) -> Fate {
 
 /// Returns whether the last of `sides` has a line or pair that the change introduced, or else all of the change.
 pub(super) fn keeps(sides: [&[Line]; 3]) -> bool {
-    let mut changed: Vec<_> = count_lines(sides).into_values().collect();
-    changed.extend(count_pairs(sides).into_values());
-    changed.retain(|[was, became, _]| was != became);
+    has_change(&count_changes(sides), sides)
+}
+
+/// Counts the lines and pairs that differ between the first two of `sides`.
+fn count_changes(sides: [&[Line]; 3]) -> Vec<Counts> {
+    let all = count_lines(sides).into_values().chain(count_pairs(sides).into_values());
+    all.filter(|[was, became, _]| was != became).collect()
+}
+
+fn has_change(changed: &[Counts], sides: [&[Line]; 3]) -> bool {
     let has_new_text = changed.iter().any(|&[was, _, is]| was == 0 && is > 0);
     // A new block can make up for the lines of a missing bracket, but not for the balance.
     let [was, became, is] = sides.map(bracket_balance);

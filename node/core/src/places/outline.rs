@@ -69,8 +69,9 @@ pub struct Outline {
     pub(super) contents: BTreeMap<Place, Content>,
     source: Arc<Source>,
     groups: Groups,
-    settings_by_line: BTreeMap<usize, Place>,
-    headings_by_line: BTreeMap<usize, Place>,
+    /// The place of each node of `source`.
+    locations: Vec<Location>,
+    places_by_line: OnceLock<BTreeMap<usize, Place>>,
 }
 
 impl Outline {
@@ -143,9 +144,30 @@ impl Outline {
 
     /// Returns the place that encloses all that a line sets or opens. Blank lines, comments and closing brackets have none.
     pub fn place_of_line(&self, line: usize) -> Option<&Place> {
-        self.settings_by_line
-            .get(&line)
-            .or_else(|| self.headings_by_line.get(&line))
+        self.places_by_line.get_or_init(|| self.index_lines()).get(&line)
+    }
+
+    /// A line with both a heading and settings belongs to the settings.
+    fn index_lines(&self) -> BTreeMap<usize, Place> {
+        if self.form == Form::Scalar {
+            return BTreeMap::from([(1, Place::default())]);
+        }
+        let (mut headings, mut settings) = (BTreeMap::new(), BTreeMap::<usize, Place>::new());
+        for (node, Location { place, .. }) in self.source.tree.nodes.iter().zip(&self.locations).skip(1) {
+            if matches!(node.label, Label::Document) && node.value.is_empty() {
+                continue;
+            }
+            if node.has_children && node.value.is_empty() {
+                headings.insert(node.lines[0], place.clone());
+                continue;
+            }
+            for &line in &node.lines {
+                let known = settings.entry(line).or_insert_with(|| place.clone());
+                *known = known.shared_with(place);
+            }
+        }
+        headings.extend(settings);
+        headings
     }
 
     pub(super) fn comments(&self) -> &[String] {
@@ -208,7 +230,6 @@ impl Outline {
         Self {
             form: Form::Scalar,
             contents: BTreeMap::from([(Place::default(), content)]),
-            settings_by_line: BTreeMap::from([(1, Place::default())]),
             ..Self::default()
         }
     }
@@ -243,7 +264,11 @@ impl Outline {
             }
             outline.add(node, location);
         }
-        Self { source, ..outline }
+        Self {
+            source,
+            locations,
+            ..outline
+        }
     }
 
     fn add(&mut self, node: &Node, location: &Location) {
@@ -260,7 +285,6 @@ impl Outline {
         }
         content.lines.extend(&node.lines);
         if node.has_children && node.value.is_empty() {
-            self.headings_by_line.insert(node.lines[0], place.clone());
             return;
         }
         // Of a setting that is given twice, the last one usually wins.
@@ -268,10 +292,6 @@ impl Outline {
             content.order.push(place.id().join(&node.value));
         }
         content.values.push(node.value.clone());
-        for &line in &node.lines {
-            let known = self.settings_by_line.entry(line).or_insert_with(|| place.clone());
-            *known = known.shared_with(place);
-        }
     }
 }
 
