@@ -1,21 +1,13 @@
 //! Tests that a key is secret if any inheriting namespace's schema says so, and that existing plaintext values are
 //! reported.
 
-use std::path::Path;
-
 use serde_json::json;
 
 use super::tree::{
     Tree, assert_rejected, assert_violates, changes, encrypted, field_values, schema, summaries, warnings,
 };
+use crate::harness::disk::{files_with, marker};
 use crate::harness::http::HttpResponse;
-
-fn is_stored(path: &Path, text: &str) -> bool {
-    if let Ok(entries) = std::fs::read_dir(path) {
-        return entries.flatten().any(|entry| is_stored(&entry.path(), text));
-    }
-    std::fs::read(path).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
-}
 
 #[track_caller]
 fn assert_rejected_as_unencrypted(response: &HttpResponse) {
@@ -27,24 +19,24 @@ fn assert_rejected_as_unencrypted(response: &HttpResponse) {
 async fn value_encrypted_by_child_schema_never_hits_disk_unencrypted() {
     let tree = Tree::new(json!({}), encrypted("pw")).await;
     let parent = &tree.parent;
-    tree.write(parent, "pw", json!("hunter-direct"))
+    tree.write(parent, "pw", json!(marker("direct")))
         .await
         .assert_status(200);
-    tree.publish(parent, json!({"pw": "hunter-single"})).await;
-    tree.publish(parent, json!({"pw": "hunter-set", "note": "hunter-control"}))
+    tree.publish(parent, json!({"pw": marker("single")})).await;
+    tree.publish(parent, json!({"pw": marker("set"), "note": marker("control")}))
         .await;
-    assert_eq!(tree.effective(&tree.child, "pw").await, "hunter-set");
+    assert_eq!(tree.effective(&tree.child, "pw").await, marker("set"));
     let path = format!("/drafts{parent}/pw");
-    let draft = tree.user("eve").put(&path, "hunter-draft").await;
+    let draft = tree.user("eve").put(&path, marker("draft")).await;
     draft.assert_status(200);
     tree.publish_body(parent, json!({"key": "pw"})).await;
-    tree.publish(&tree.child, json!({"pw": "hunter-own"})).await;
-    let overridden = tree.write(parent, "pw", json!("hunter-overridden")).await;
+    tree.publish(&tree.child, json!({"pw": marker("own")})).await;
+    let overridden = tree.write(parent, "pw", json!(marker("overridden"))).await;
     overridden.assert_status(200);
 
     let data = tree.cluster().data_dir(0);
     let mut plain = vec!["direct", "single", "set", "draft", "own", "overridden", "control"];
-    plain.retain(|route| is_stored(&data, &format!("hunter-{route}")));
+    plain.retain(|route| !files_with(&data, &[marker(route)]).is_empty());
     assert_eq!(plain, ["control"]);
 }
 

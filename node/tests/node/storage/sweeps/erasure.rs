@@ -9,10 +9,11 @@ use confman_launcher::processes::workspace_binary;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::files::{Decoded, files_with, large_value, marker, wait_gone, wait_stored};
+use super::files::{Decoded, large_value, wait_gone, wait_stored};
 use super::{Admins, start, version, wait_purged};
 use crate::harness::bodies::request_path;
 use crate::harness::cluster::{Cluster, Settings};
+use crate::harness::disk::{files_with, marker};
 use crate::harness::http::HttpRequest;
 use crate::observability::audit::assert_verify;
 use crate::storage::recovery::{

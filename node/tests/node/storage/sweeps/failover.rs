@@ -5,10 +5,11 @@ use std::time::Instant;
 use confman_launcher::wait::DEADLINE;
 use serde_json::{Value, json};
 
-use super::files::{marker, wait_gone, wait_stored};
+use super::files::{wait_gone, wait_stored};
 use super::{Admins, start, version, wait_purged};
 use crate::harness::bodies::schema;
 use crate::harness::cluster::{Cluster, Settings};
+use crate::harness::disk::marker;
 use crate::observability::metrics::metric;
 use crate::storage::recovery::assert_audit_chain_valid;
 

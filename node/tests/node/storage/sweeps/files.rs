@@ -4,11 +4,8 @@
 //! Zstandard has compressed; the store's API shows every current row, but no replaced one. The store's own tests check
 //! that no compacted table has a replaced row.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use confman_core::sweep::{Row, Table};
 use confman_launcher::wait::{ensure, eventually};
 use confman_store::{Options, PageBudget, Store};
@@ -17,9 +14,8 @@ use openraft::{EntryPayload, RaftLogReader as _};
 use sha2::{Digest as _, Sha256};
 
 use crate::harness::cluster::Cluster;
+use crate::harness::disk::files_with;
 
-/// A multiple of three, so that the base64 form of half a marker starts that of the whole.
-const HALF: usize = 18;
 const TABLES: [Table; 7] = [
     Table::Versions,
     Table::Requests,
@@ -34,40 +30,10 @@ const PAGE: PageBudget = PageBudget {
     bytes: PageBudget::DEFAULT_BYTES,
 };
 
-/// Returns a text without repetitions, which LZ4 keeps as it is.
-pub(super) fn marker(name: &str) -> String {
-    let mut text = URL_SAFE_NO_PAD.encode(Sha256::digest(name));
-    text.truncate(2 * HALF);
-    text
-}
-
 /// Returns `marker` followed by enough noise to go into a blob file, and for Zstandard to keep it as it is.
 pub(super) fn large_value(marker: &str) -> Vec<u8> {
     let noise = (0..=u8::MAX).flat_map(|number| Sha256::digest([number]).to_vec());
     marker.bytes().chain(noise).collect()
-}
-
-fn list_files(dir: &Path) -> Vec<PathBuf> {
-    // A running node deletes files meanwhile.
-    let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|it| it.path());
-    paths
-        .flat_map(|path| if path.is_dir() { list_files(&path) } else { vec![path] })
-        .collect()
-}
-
-/// Lists the files below `dir` that have one of `markers`. Half of one is enough, since a block may end within it.
-pub(super) fn files_with(dir: &Path, markers: &[String]) -> Vec<PathBuf> {
-    let forms = markers.iter().flat_map(|marker| {
-        let (first, second) = marker.split_at(HALF);
-        [first.to_owned(), second.to_owned(), STANDARD.encode(first)]
-    });
-    let forms: Vec<String> = forms.collect();
-    let has_marker = |path: &PathBuf| {
-        let bytes = fs::read(path).unwrap_or_default();
-        let text = String::from_utf8_lossy(&bytes);
-        forms.iter().any(|form| text.contains(form.as_str()))
-    };
-    list_files(dir).into_iter().filter(has_marker).collect()
 }
 
 /// Waits until a file of `dir` with `extension` has `marker`, which shows that the search can find it there.

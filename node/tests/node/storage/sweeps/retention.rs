@@ -3,10 +3,11 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::files::{Decoded, marker, wait_gone, wait_stored};
+use super::files::{Decoded, wait_gone, wait_stored};
 use super::{Admins, start};
 use crate::harness::bodies::request_path;
 use crate::harness::cluster::Settings;
+use crate::harness::disk::marker;
 use crate::harness::http::ApiClient;
 
 /// The markers of a dropped version, an idle key, a rejected request and a deleted namespace.

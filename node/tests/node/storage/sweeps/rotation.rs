@@ -4,10 +4,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 
-use super::files::{Decoded, marker, wait_gone, wait_stored};
+use super::files::{Decoded, wait_gone, wait_stored};
 use super::{Admins, start, wait_purged};
 use crate::harness::bodies::{changes, schema};
 use crate::harness::cluster::{Cluster, Settings};
+use crate::harness::disk::marker;
 use crate::harness::streams::WatchRequest;
 use crate::storage::recovery::assert_audit_chain_valid;
 

@@ -3,10 +3,11 @@
 use confman_core::digest::Digest;
 use serde_json::{Value, json};
 
-use super::files::{Decoded, files_with, marker, wait_gone};
+use super::files::{Decoded, wait_gone};
 use super::{Admins, start, wait_purged};
 use crate::harness::bodies::{changes, request_path, schema};
 use crate::harness::cluster::Settings;
+use crate::harness::disk::{files_with, marker};
 use crate::harness::http::ApiClient;
 use crate::storage::recovery::{
     assert_audit_chain_valid, assert_succeeded, back_up, file_url, new_cluster, run_node_command,

@@ -12,12 +12,13 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use tempfile::TempDir;
 
-use super::files::{files_with, large_value, marker, wait_stored};
+use super::files::{large_value, wait_stored};
 use super::volume::Volume;
 use super::{Admins, bootstrap, version};
 use crate::compatibility::released::released_node;
 use crate::harness::bodies::schema;
 use crate::harness::cluster::{Cluster, Settings};
+use crate::harness::disk::{files_with, marker};
 use crate::harness::http::HttpRequest;
 use crate::observability::metrics::metric;
 use crate::storage::recovery::file_url;
