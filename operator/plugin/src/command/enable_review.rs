@@ -57,8 +57,10 @@ pub(crate) async fn run(connection: &Connection, args: &EnableReview) -> Result<
     let nodes = Box::pin(NodeConnection::for_cluster(connection, &cluster, None)).await?;
     let owner = nodes.whoami().await?.cluster_owner;
     let mut desired = cluster.clone();
+    // The nodes name an owner only while review is off.
     if let Some(owner) = &owner {
         check_caller(connection, &cluster, owner).await?;
+        // New names replace those that an earlier run has listed, and that still await approval.
         if !args.admins.is_empty() {
             let in_force = read_root_admins(&nodes).await?;
             let is_in_force = |subject: &String| Principal::parse(subject).is_ok_and(|admin| in_force.contains(&admin));

@@ -235,6 +235,8 @@ async fn plan_changes(
     let deleted = keys_to_delete(view, imported, adopted, args.prune);
     changes.extend(deleted.into_iter().map(|key| (key.clone(), None)));
 
+    // `changes` has the keys that differ, and `listed` is what gets submitted: those, and the unchanged keys of the
+    // import that are still in a rollout.
     let mut listed = changes.clone();
     let republished = if changes.is_empty() {
         view.warn_about_mixed_lists();

@@ -2,6 +2,9 @@
 //!
 //! A command first runs with the longest namespace, so an ordinary key costs no extra request. After a miss, the other
 //! splits are looked up one by one, which needs no role in any namespace but the key's own.
+//!
+//! A *split* is one way to divide the path into a namespace and a key. A *miss* is a failure of the command that may
+//! only mean that it ran with the wrong split.
 
 use confman_api::client::ClientError;
 use confman_api::ids::ConfigKey;
@@ -108,6 +111,7 @@ pub(super) async fn run<T>(
     let position = Box::pin(lookup.find(first == text)).await?;
 
     match (position.and_then(|position| paths.get(position)), miss) {
+        // The split that was tried is the right one, so its failure stands.
         (Some(path), Some(failure)) if path == first => Err(failure),
         (Some(path), _) => {
             // Unlike the namespace that was tried first, this one may take its requests through Kubernetes.

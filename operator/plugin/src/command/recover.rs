@@ -37,7 +37,10 @@ type Outcome = (NamespacePath, Result<Step, FailureKind>);
 
 #[derive(Clone, Copy)]
 enum Phase {
+    /// Declares the namespace again, and publishes the content of its held `ConfigMap`s, so that the applications keep
+    /// it. `awaits_ancestor` is true if this run has left a namespace above it unfinished.
     Keep { awaits_ancestor: bool },
+    /// Reverts what `Keep` has published, which returns the namespace to the values of the backup.
     GoBack,
 }
 

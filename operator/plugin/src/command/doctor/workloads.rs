@@ -202,7 +202,10 @@ fn check_workload(
     findings
 }
 
-/// The kubelet updates a mounted directory in all pods, so a canary needs a copy, or a workload and projection of its own.
+/// Warns if `workload` mounts a projected `ConfigMap` as a directory, and can have no canary.
+///
+/// The kubelet updates such a directory in all pods. So a canary needs either a copy of the `ConfigMap`, which pod
+/// admission gives it, or a separate workload with a projection of its own.
 fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &Workload) -> Option<Finding> {
     let progress = object.status.as_ref().and_then(|status| status.watch_progress.as_ref());
     if progress

@@ -1,6 +1,10 @@
 //! Imports an adopted `ConfigMap` into the namespace that projects it. Its content is already published, so the source is
 //! the edit that admission ignored, or a rendered manifest. While it is paused, or has a deploy that a rule has refused,
 //! the source is its present content. A paused projection that is not adopted is imported likewise, in any format.
+//!
+//! For example, a Helm release changes `app.yaml` in a `ConfigMap` that accepts no deploys. Admission keeps the
+//! published content, and notes the ignored edit in an annotation. `import --from-configmap` submits that edit for
+//! review.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -31,7 +35,9 @@ use crate::text::sanitize;
 enum Source {
     /// The files that a manifest changes.
     Manifest,
+    /// The whole content of a paused `ConfigMap`, which may have been edited by hand.
     Paused,
+    /// The whole content, with a deploy that is in effect although a rule keeps the nodes from publishing it.
     RefusedDeploy,
 }
 
@@ -54,7 +60,7 @@ pub(super) struct AdoptedEdit {
     stored: Box<ConfigMap>,
     source: Source,
     removed: BTreeSet<ConfigKey>,
-    /// The changed keys whose new value was not kept.
+    /// The keys that the ignored edit changes, but whose new value is binary or too large for admission to keep.
     unrecorded: Vec<ConfigKey>,
     /// The edit of a projection that is not adopted, whose entries need not be named or typed like its keys.
     changes: Option<Changes>,

@@ -1,5 +1,10 @@
 //! Carries a deploy's files over to the permanent values, so that importing them neither reverts a hotfix nor makes a
 //! kill switch permanent.
+//!
+//! A manifest has whole files, which lack whatever was published in Confman since the last deploy. So only the
+//! difference between the last manifest and the new one is applied, in a three-way merge. Conversely, the live content
+//! of a `ConfigMap` includes any temporary change, such as an activated standby change, which must be taken out before
+//! it is submitted.
 
 use confman_api::ids::ConfigKey;
 use confman_api::value::{ConfigValue, ValueType};
@@ -96,7 +101,8 @@ fn text_of(view: &EffectiveView, key: &ConfigKey) -> Option<String> {
     (!matches!(value.value_type(), ValueType::Binary | ValueType::SecretRef)).then(|| to_flat_text(&value))
 }
 
-/// Warns with `loss` and the lines if `other` has lost any.
+/// Merges the edits that `winner` and `other` have made to `base`. In a conflict `winner` prevails, and a warning gives
+/// `loss` with the lines that `other` has lost.
 fn merge(key: &ConfigKey, [base, winner, other]: [&str; 3], loss: &str) -> Result<ConfigValue, Failure> {
     let merged = merge_for_winner(key.as_str(), base, winner, other);
     if merged.has_conflicts {

@@ -33,8 +33,10 @@ pub(super) enum Mode {
 }
 
 enum Step {
+    /// Removes the rollout and automatic undo from the spec. While review is on, another admin must approve that.
     Submit(Write),
     Approve(Approval),
+    /// Removes the team's roles or `acceptDeploys`, which needs no approval.
     Revoke(Write),
     DeleteObjects,
     CleanUp,
@@ -43,14 +45,18 @@ enum Step {
     HandBack(Failure),
     /// Another person, or the end of a freeze, must come first.
     Held(String),
+    /// Something needs a fix. Unlike `Held`, this makes the command fail.
     Stalled(String),
 }
 
+/// Returns the first unfinished step, in the order that the header of `offboard.rs` gives.
 fn next_step(team: &Team, state: &State, user: &KubernetesUser) -> Step {
     let object = state.governing_object(team);
     let is_root_admin = user.is_among(&state.cluster.spec.all_root_admins());
     let is_unreviewed = is_root_admin && is_review_off(&state.cluster);
     match object.and_then(|object| governance_step(team, object, user)) {
+        // While review is off, the admin's own edit applies without an approval, unless the status gives a reason why
+        // it needs one. No second admin will continue either, so a freeze is an error.
         Some(Step::Approve(approval)) if approval.is_own && is_unreviewed => {
             let reason = object.and_then(|object| object.governance_state().review_reason());
             return reason.map_or(Step::WaitForOperator, |why| {

@@ -1,4 +1,9 @@
 //! Finds what keeps the `ConfigMap`s from being handed back, and what the team must know before they are.
+//!
+//! After an offboarding, Confman neither updates the `ConfigMap`s nor finishes a rollout, so they keep whatever they
+//! contain. An *obstacle* is anything that is still changing or untested, and it stops the command: a change that is on
+//! its canary, for example, or a temporary value. A *warning* names something that the team must do or that stays
+//! behind, and stops nothing.
 
 use std::collections::BTreeSet;
 
@@ -41,12 +46,14 @@ pub(super) fn require_settled(team: &Team, state: &State) -> Result<(), Failure>
     )))
 }
 
+/// Returns a message for each obstacle, with what to do about it.
 fn obstacles(team: &Team, state: &State) -> Vec<String> {
     let (path, rollout) = (&team.path, state.stored.rollout.as_ref());
     let status = state
         .config_namespace
         .as_ref()
         .and_then(|object| object.status.as_ref());
+    // The nodes may lack the path because they never accepted its object. Such a team can still be offboarded.
     let is_unaccepted = state.config_namespace.is_some() && status.is_none_or(|status| status.revision.is_none());
 
     if !state.stored.exists && !is_unaccepted {
@@ -54,6 +61,8 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
             "The nodes do not show you {path}. Check the path and your roles:\n  {KUBECTL_CONFMAN} whoami"
         )];
     }
+    // The object is gone, as when a run continues an interrupted cleanup. The only obstacle then is a rollout that was
+    // left on the nodes, since no operator moves it any more.
     if state.config_namespace.is_none() {
         let has_own_rollout = rollout.is_some_and(|view| view.namespace == *path);
         let advice = "Its ConfigNamespace was deleted, but the nodes still have its rollout. Create the ConfigNamespace \
@@ -107,7 +116,8 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
     found
 }
 
-/// The `ConfigMap` knows of a deploy before the status of its `ConfigNamespace` does.
+/// Describes a deploy of `map` that is under way. It reads the annotations of the `ConfigMap`, because the status of
+/// the `ConfigNamespace` shows a deploy only later.
 fn unfinished_deploy(team: &Team, map: &ConfigMap) -> Option<String> {
     let deploy = adoption::deploy_status(&map.metadata)?;
     matches!(
@@ -124,14 +134,21 @@ fn unfinished_deploy(team: &Team, map: &ConfigMap) -> Option<String> {
     })
 }
 
-/// Such content differs from the published values by design, and the operator never reverts it.
+/// Whether `map` has a deployed edit that is in effect, but that the nodes have not published: they have yet to record
+/// it, or a rule makes them refuse it.
+///
+/// The operator keeps such an edit in the `ConfigMap`, so a difference from the published values is expected, and does
+/// not mean that the operator is behind.
 fn has_unrecorded_deploy(map: &ConfigMap) -> bool {
     adoption::deploy_status(&map.metadata)
         .is_some_and(|it| matches!(it.state, DeployState::Unrecorded | DeployState::Refused))
 }
 
+/// Describes the team's changes that have failed or are still in the rollout `view`, and the commands that end them.
 fn unfinished_changes(team: &Team, view: &RolloutView) -> Vec<String> {
     let mut lines = Vec::new();
+    // `covered` has the unfinished changes whose keys are all overridden by a temporary value. They return to `changes`
+    // when that ends, so they count too.
     for change in view.changes.iter().chain(&view.covered) {
         // An ancestor's rollout also has the changes of other teams.
         if view.namespace == team.path || is_within(&team.path, &change.namespace) {
@@ -151,7 +168,9 @@ fn unfinished_changes(team: &Team, view: &RolloutView) -> Vec<String> {
     lines
 }
 
-/// Only the operator knows how far the rollout of a projection is.
+/// Whether a projection with a `rollout` of its own has content that has failed, or is not its last good content yet.
+///
+/// The operator reports those rollouts in `status.rollouts`. They are ignored once the condition `Delivered` is true.
 fn has_unfinished_projection(status: &ConfigNamespaceStatus) -> bool {
     let is_unfinished = |rollout: &RolloutStatus| {
         let is_proven = rollout
@@ -163,9 +182,13 @@ fn has_unfinished_projection(status: &ConfigNamespaceStatus) -> bool {
     find_true(&status.conditions, DELIVERED).is_none() && status.rollouts.iter().any(is_unfinished)
 }
 
+/// Whether the operator's status shows pods that have yet to get the values that they should have.
 fn is_updating_pods(status: &ConfigNamespaceStatus) -> bool {
     let workloads = status.watch_progress.iter().flat_map(|progress| &progress.workloads);
     let mut restarts = workloads.filter_map(|workload| workload.restart.as_ref());
+    // In this order: pods are being replaced to take a change from them, are to be evicted, or lack the values, or the
+    // kubelet may still be updating their mounted files. `refreshed_by` is the time by which it will have done so, and
+    // the operator clears it then.
     restarts.any(|restart| {
         restart.returning
             || !restart.evicting.is_empty()
@@ -174,7 +197,10 @@ fn is_updating_pods(status: &ConfigNamespaceStatus) -> bool {
     })
 }
 
-/// Finds a text that the operator has yet to write, such as after a temporary change that ended while it was down.
+/// Returns a file of `map` whose text differs from its permanent value, such as after a temporary change that ended
+/// while the operator was down.
+///
+/// It compares only strings that are not sensitive, in a projection of the format `keys` that the operator has written.
 fn find_outdated_file<'m>(state: &State, map: &'m ConfigMap) -> Option<&'m String> {
     let projected = projection::find(state.config_namespace.as_ref()?, &map.name_any())?;
     if projected.format != ProjectionFormat::Keys || Marks::of(&map.metadata).writer.is_none() {
@@ -194,6 +220,7 @@ fn find_outdated_file<'m>(state: &State, map: &'m ConfigMap) -> Option<&'m Strin
     None
 }
 
+/// Returns the warnings. `readers` are the subjects that have read the path over HTTP in the last 24 hours.
 pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -> Vec<String> {
     let mut found = Vec::new();
     if !state.config_maps.is_empty() {
@@ -251,6 +278,8 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
     found
 }
 
+/// Says how to get rid of `name`, a copy of a `ConfigMap` that was made for the pods of a canary or a deploy. The
+/// cleanup keeps it, because it is still referred to.
 fn used_copy_warning(team: &Team, state: &State, name: &str) -> String {
     let delete = format!("kubectl -n {} delete configmap {name}", team.namespace);
     if CopyKind::of(name) != Some(CopyKind::Deploy) {

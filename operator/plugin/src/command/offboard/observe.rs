@@ -134,6 +134,10 @@ impl State {
             .get(status.connection.as_ref()?.ca_config_map.as_ref()?)
     }
 
+    /// Sorts a `ConfigMap` of the team into `copies`, `backups` or `config_maps`.
+    ///
+    /// The first two are recognised by their names, and get deleted. A projected or adopted `ConfigMap` may happen to
+    /// have such a name, and is handed back all the same.
     pub(super) fn add_config_map(&mut self, map: ConfigMap) {
         let name = map.name_any();
         let kind = CopyKind::of(&name);

@@ -115,6 +115,8 @@ fn without_rollouts(projections: &[Projection]) -> Vec<Projection> {
     plain
 }
 
+/// Returns the operation that turns automatic undo off. A workflow that has only what `onboard` sets is removed, apart
+/// from `protectInherited: false`. Any other loses only `autoUndo`.
 fn remove_auto_undo(workflow: &Workflow) -> Option<Value> {
     let mut only_undo = json!({"autoUndo": true, "defaultUndoWindow": workflow.default_undo_window});
     if json!(workflow) == only_undo {
@@ -260,6 +262,8 @@ pub(super) fn is_cluster_settled(state: &State) -> bool {
         && find_true(governance.conditions, "Stalled").is_none()
 }
 
+/// Returns the patch that removes the team's path from `spec.delegations`. `None` if it is not listed, or if another
+/// `ConfigNamespace` of the Kubernetes namespace declares a path within it.
 pub(super) fn revoke_delegation(team: &Team, state: &State) -> Option<JsonPatch> {
     for neighbour in &state.neighbours {
         if refers_to(neighbour, &state.cluster)

@@ -3,6 +3,10 @@
 //! `selection` decides what happens to each. A new one gets a folder of keys (`values`), whereas one whose keys have moved
 //! earlier gets those again (`reconnect`, or `readopt` if they are in a folder). All workloads that use them join the
 //! `rollout`. One that accepts `deploys` gets its `first_values` from a request instead of a `ConfigSet`.
+//!
+//! A folder is a prefix of nested keys: the file `app.yaml` of `ConfigMap` `web` becomes the key `web/app.yaml`. A
+//! `ConfigMap` consents to its adoption with an annotation that names the `ConfigNamespace`. If a path above has
+//! adopted the workload already, `transfer` moves it instead.
 
 mod access;
 mod capacity;

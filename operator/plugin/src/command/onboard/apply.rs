@@ -23,11 +23,20 @@ use crate::text::{comma_separated, sanitize};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
+/// Reads the objects, plans, and takes one step, over and over.
+///
+/// The writes of `plan.setup` go first. Once there are none, `next_step` decides whether to wait, approve, write or
+/// stop. A round that conflicts with another writer is simply planned again.
 pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Failure> {
     let (mut progress, mut waiting_since) = (Progress::default(), Instant::now());
+    // Each `may_` flag allows an action until it has been done once: renewing the stamp of the `ConfigNamespace`,
+    // labelling the Kubernetes namespace, and giving the approver access.
     let (mut has_written, mut may_renew_stamp) = (false, input.args.apply);
+    // `replaced` has the `ConfigMap`s that the workload gave up; it is `None` until its pod template is patched.
     let (mut approved_digests, mut replaced) = (BTreeSet::new(), None::<BTreeSet<String>>);
     let (mut may_label, mut may_prepare) = (true, input.args.apply && !input.is_unreviewed);
+    // `unstalled_at` is the last round in which no object was stalled, and `done_at` the first in which the run was
+    // done but for a transient obstacle to the canary.
     let (mut unstalled_at, mut done_at) = (Instant::now(), None::<Instant>);
 
     loop {
@@ -49,6 +58,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
             continue;
         }
 
+        // This is the failure to end with if the time runs out in this round.
         let (mut kind, mut message) = (FailureKind::Timeout, "the objects keep changing".to_owned());
         if writes.is_empty() {
             let step = next_step(input, &state, &plan);

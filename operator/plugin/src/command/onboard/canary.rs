@@ -33,6 +33,10 @@ pub(super) enum Canary {
 }
 
 /// Decides whether `workload` gets a canary, and notes why not.
+///
+/// One is planned unless a suitable stage lists the workload already, the user may lack the role to add one, the
+/// cluster is too old, or the team's own rollout settings are in the way. A workload that reads over HTTP already gets
+/// one only if a flag asks for it.
 pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &mut Vec<String>) -> Canary {
     let reference = workload.reference();
     let spec = state.config_namespace.as_ref().map(|object| &object.spec);
@@ -44,6 +48,7 @@ pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &
     if stages.any(|stage| stage.workloads.contains(&reference) && (stage.restart || !input.args.restarts())) {
         return Canary::Present;
     }
+    // An earlier run has connected the workload, and this one has no --restart, --soak or --bake.
     let is_settled = is_switched(input, workload) && !input.args.has_rollout_flag();
     let is_writing = input.args.apply || input.args.approve;
     let ask_again = "runs this again with --soak 2m, or with --restart if it reads only at start-up";
@@ -78,6 +83,8 @@ pub(super) fn is_restarted(state: &State, reference: &WorkloadRef) -> bool {
         || legacy_stages.any(|stage| stage.workloads.contains(reference))
 }
 
+/// Whether `workload` is connected already: it uses the projected `ConfigMap`, or with `--reader` has the variable that
+/// names its token file.
 fn is_switched(input: &Input, workload: &Workload) -> bool {
     if !input.args.reader {
         return workload.uses_any(&[input.projection_name()]);

@@ -178,8 +178,12 @@ pub(super) fn check_authority(input: &Input, writes: &[Write]) -> Result<(), Fai
     Ok(())
 }
 
-/// Returns the patch that submits the `ConfigNamespace` in this user's name, if its stamp would keep it stalled. Fails if
-/// that would endorse settings that someone else chose.
+/// Returns the patch that submits the `ConfigNamespace` in this user's name, if its stamp would keep it stalled. Fails
+/// if that would endorse settings that someone else chose.
+///
+/// A new stamp is needed if the nodes have refused the present one, or if the spec is not in effect and its author is
+/// not trusted. Only this user and the root admins are trusted. Without a trusted author, the spec must have nothing
+/// but what the arguments of `onboard` ask for.
 pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<Option<JsonPatch>, Failure> {
     let Some(object) = &state.config_namespace else {
         return Ok(None);
@@ -191,6 +195,7 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
                 .as_ref()
                 .is_some_and(|it| author.is_among(&it.spec.all_root_admins()))
     };
+    // If the last edit builds on one that is not in force, its author may have written only part of the spec.
     let has_other_authors =
         state.cluster.as_ref().is_some_and(is_review_off) && stamp::builds_on_unaccepted_edit(object);
     let author = stamp::unaccepted_author(object).filter(|_| !has_other_authors);
@@ -207,6 +212,8 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
             stamp::renewal_advice(object)
         )));
     }
+    // Admission stamps the object anew when a user writes `RESTAMP_VALUE`. If that value is stored already, writing it
+    // would change nothing, so the annotation is removed instead.
     let operation = match object.annotations().get(GOVERNANCE_STAMP_ANNOTATION) {
         Some(stored) if stored == RESTAMP_VALUE => remove_annotation(GOVERNANCE_STAMP_ANNOTATION),
         Some(_) | None => set_annotation(object, GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE),

@@ -27,6 +27,10 @@ use crate::files::{LoadedFile, format_message, import_files};
 use crate::objects::json_patch::{JsonPatch, add};
 use crate::text::comma_separated;
 
+/// Returns the `ConfigSet` with the entries of `sources` that the team does not list yet.
+///
+/// They go to the first of the team's sets that has not drifted, and is not temporary, scheduled or on standby. If
+/// there is no such set, they go to a new one.
 pub(super) fn desired(
     input: &Input,
     state: &State,

@@ -20,12 +20,16 @@ use super::{adopt, bindings, config_namespace, config_set, extra_keys, inheritan
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 
+/// Plans one of four onboardings: an adoption, a reader, a workload that gives up its `ConfigMap`s for the projected
+/// `NAME-live`, or the team alone.
 pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     let workload = state.workload(input)?;
     if let Some(workload) = workload.filter(|_| input.args.adopt) {
         return plan_adoption(input, state, workload);
     }
     let mut plan = Plan::default();
+    // At most one of `reading` and `moving` is set. `moving` has the workload with the ConfigMaps that it gives up, and
+    // `switching` is whichever workload there is to connect.
     let reading = workload.filter(|_| input.args.reader);
     let moving = match workload {
         Some(workload) if !input.args.reader => {
@@ -44,6 +48,8 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
         state.config_namespace.as_ref(),
         reading.map(|it| reader::subject(input, it)),
     );
+    // `desired` adds to the existing object, whereas `fresh` has only what the arguments ask for. If they differ, the
+    // object has settings that this run did not choose.
     let mut desired = config_namespace::desired(input, existing, subject.as_ref(), moving.is_some())?;
     let mut fresh = config_namespace::desired(input, None, subject.as_ref(), moving.is_some())?;
     inheritance::let_deploys_pass(input, state, &mut desired, &mut fresh, &mut plan.notes);

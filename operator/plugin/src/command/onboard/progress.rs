@@ -27,8 +27,11 @@ pub(super) enum Step {
     Approve(Approval),
     /// An approved change waits for a reviewer, the end of a freeze, or its rollout.
     Held(String),
+    /// The patches of `Plan::repairs` are due, which reconnect a workload or finish its move.
     Repair,
+    /// The patches of `Plan::switch` are due, which connect the workload and start its rollout.
     Switch,
+    /// The writes of `Plan::cleanup` are due, which remove what deploys replace.
     CleanUp,
     Done,
 }
@@ -60,6 +63,8 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     }
 }
 
+/// Returns the first step that is unfinished. The order is: the `ConfigNamespace` and its delegation take effect, the
+/// values are published and projected, the workload is switched, and the cleanup runs.
 fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
     let subject = format!("ConfigNamespace {}", input.name);
     let current = state.config_namespace.as_ref().filter(|object| {

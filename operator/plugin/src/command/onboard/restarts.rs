@@ -59,6 +59,8 @@ pub(super) fn may_join(
 ) -> bool {
     let references = managed_references(input, workload, config_maps);
     let has_only_directories = !references.is_empty() && references.iter().all(|it| it.is_refreshed);
+    // A program that reloads its files needs no restart if it uses the ConfigMaps only as mounted directories, which
+    // the kubelet keeps up to date.
     let needs_restarts = input.args.restarts() && !(workload.reloads() && has_only_directories);
     let Some(cause) = downtime_cause(workload).filter(|_| needs_restarts) else {
         return true;

@@ -54,6 +54,8 @@ pub(super) fn choose(
     };
 
     let own_window = workflow.and_then(|it| Period::parse(it.default_undo_window.as_deref()?).ok());
+    // The workflow is preferred, because it covers every change. If it cannot be used, the ConfigSet asks for the undo
+    // of its own edits. A reader has no ConfigSet, and then gets none.
     let obstacle =
         if canary != Canary::Planned && state.cluster_version() < Some(i32::from(COMPOSABLE_SETTINGS_VERSION)) {
             format!("needs cluster version {COMPOSABLE_SETTINGS_VERSION}")

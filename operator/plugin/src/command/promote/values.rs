@@ -14,6 +14,11 @@ use crate::failure::{Failure, FailureKind};
 use crate::output::{print_notice, warnings};
 use crate::text::{sanitize, shown_path};
 
+/// Selects the source's values of `keys`, or all its own values if no key is named, apart from those that the target
+/// has already.
+///
+/// A sensitive value is never copied: it is an error if its key was named, and is skipped otherwise. A failed value is
+/// copied only if its key was named.
 pub(super) async fn select(
     sides: &Sides,
     keys: &[ConfigKey],
@@ -63,6 +68,7 @@ pub(super) async fn select(
         let current = target.map(|it| parse_value(it.value.get(), it.value_type));
         let is_sensitive = source.sensitive || target.is_some_and(|target| target.sensitive);
         let may_skip = target.is_some_and(|live| change_set.may_skip(live));
+        // Secrets are not compared between clusters, so they are reported below even if they are equal.
         if may_skip && !(is_sensitive && crosses_clusters) && value == current.transpose()? {
             continue;
         }

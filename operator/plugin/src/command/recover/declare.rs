@@ -24,14 +24,21 @@ use crate::text::sanitize;
 /// Where the stamp of an object comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Origin {
+    /// The stamp names another cluster ID, that of the cluster before the restore or recreation.
     LostCluster,
     /// A root admin has stamped it in this cluster, as `--apply` does.
     RootAdmin,
+    /// It has no readable stamp, or one of this cluster by someone who is not a root admin.
     Other,
 }
 
+/// Takes the next step towards getting the spec of `object` applied.
+///
+/// An object that is stalled for reasons of its own is left alone, and counts as done. A spec is stamped again only if
+/// its status shows that a cluster has accepted it, since the admin would otherwise sign an unapproved edit.
 pub(super) async fn step(recovery: &mut Recovery, object: &ConfigNamespace) -> Result<Step, Failure> {
     let origin = origin_of(recovery, object);
+    // The spec was in force once. A root admin's stamp counts too, since an earlier run may have written it.
     let is_lost = origin != Origin::Other && was_accepted(object);
     let is_affected = is_lost || origin == Origin::LostCluster || Hold::of(object).is_some();
     if object.is_applied() || !is_affected {

@@ -22,6 +22,8 @@ use crate::projection::plan::Store;
 use crate::request::{state, undo_summary};
 use crate::text::shown_keys;
 
+/// Takes the next step towards reverting each published `KEEP` request that was not undone, newest first. It follows a
+/// revert that is open, reports one that is published, and otherwise submits one.
 pub(super) async fn step(
     recovery: &mut Recovery,
     team: &Connection,

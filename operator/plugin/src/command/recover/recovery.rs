@@ -39,14 +39,19 @@ pub(super) enum Step {
     Done,
     /// Something was written, so the namespace must be read again.
     Acted,
-    /// The operator has yet to act. The message is shown if it does not.
+    /// The operator or the nodes have yet to act. `--apply` and `--approve` poll, and fail with the message after
+    /// `--timeout`. A run without either flag prints it, and goes on to the next namespace.
     Wait(String),
+    /// The next step is a write, which only a run with `--apply` makes.
     NeedsApply,
+    /// A submitted change awaits another person's approval.
     NeedsApproval,
-    /// Something else must happen first, which has been printed.
+    /// Something must happen first that this run does not poll for, such as the end of a freeze. The reason has been
+    /// printed, and the run goes on to the next namespace.
     Postponed,
 }
 
+/// The state of one run of `recover`, shared by all the namespaces that it visits.
 pub(super) struct Recovery {
     connection: Box<Connection>,
     pub(super) args: Recover,

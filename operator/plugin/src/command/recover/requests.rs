@@ -1,4 +1,11 @@
 //! Submits the requests of a recovery, and finds them again in a later run.
+//!
+//! A recovery is all the runs of `recover` for one restored or recreated cluster, whose held `ConfigMap`s have values
+//! that it lacks. For each `ConfigNamespace`, a *keep* request publishes those values, so that the applications keep
+//! them. With `--go-back`, a second request then reverts it.
+//!
+//! No run stores its progress. An annotation on each `PublishRequest` says what it is for, and that is how a second
+//! admin's `--approve` finds what the first admin's `--apply` has submitted.
 
 use confman_api::internal::RequestState;
 use confman_crds::{ConfigNamespace, PublishRequest};
@@ -15,6 +22,7 @@ use crate::request::{hold_reason, is_final, outdated_message, pending_message, r
 
 /// Says what a request is for: [`KEEP`], or the UID of the request that it reverts. It grants nothing.
 const PURPOSE_ANNOTATION: &str = "confman.io/recover";
+/// The purpose of a request that publishes the content of the held `ConfigMap`s.
 pub(super) const KEEP: &str = "keep";
 
 /// Returns the requests of `object`, newest first.
@@ -35,10 +43,16 @@ pub(super) fn is_for(recovery: &Recovery, request: &PublishRequest, purpose: &st
             .is_some_and(|found| found == purpose)
 }
 
+/// Whether `request` can still be published: the nodes have accepted it, and it is neither finished nor outdated.
 pub(super) fn is_open(request: &PublishRequest) -> bool {
     state(request).is_some() && !is_final(request) && request.status.as_ref().and_then(outdated_message).is_none()
 }
 
+/// Creates `request`, annotated with `purpose`, and waits until the nodes have accepted it.
+///
+/// A run submits each change only once. The name of a request is derived from its content, so the same name comes up
+/// again if the first request has not had its effect. The caller polls, and would otherwise create a numbered copy of a
+/// finished request on each poll. `Step::Wait` makes it poll until `--timeout`, and then fail with the message.
 pub(super) async fn submit(
     recovery: &mut Recovery,
     team: &Connection,
@@ -61,7 +75,11 @@ pub(super) async fn submit(
     Ok(Step::Acted)
 }
 
-/// Approves the open `request`, or says what it waits for.
+/// Prompts for the approval of the open `request` with `--approve`, and otherwise says what it waits for.
+///
+/// An approved request that is still open waits for its `publishAt`, the end of a freeze, or manual publishing. That is
+/// not the operator's to do, so the result is `Step::Postponed`, which ends this run's work on the namespace, rather
+/// than `Step::Wait`, which polls.
 pub(super) async fn follow(
     recovery: &mut Recovery,
     team: &Connection,

@@ -30,6 +30,8 @@ const TEMPORARY_NOTE: &str =
     "note: a value that was temporary becomes permanent, since a ConfigMap does not record its end";
 const CREDENTIAL_NOTE: &str = " looks like a credential and is not shown here. It is submitted, so reviewers see it\n";
 
+/// Compares the `held` `ConfigMap`s with the cluster's values, and prints the difference. It then follows an open
+/// request that has exactly those changes, or with `--apply` submits one.
 pub(super) async fn step(
     recovery: &mut Recovery,
     team: &Connection,
@@ -68,6 +70,7 @@ pub(super) async fn step(
         recovery.say(object, &format!("warning: {warning}"))?;
     }
 
+    // Nothing is left to submit, so it is up to the operator to end the hold.
     if changes.is_empty() {
         return Ok(Step::Wait(still_held_message(team, object, &held)));
     }

@@ -1,4 +1,9 @@
 //! Describes a rollout: who has which change, what the others wait for, and what to run next.
+//!
+//! An *attempt* is the stage or bake that is running. The *unstaged* are applications that no stage can withhold a
+//! change from: they get it when it is published, and keep it if it fails. A rollout is *returning* while pods still
+//! have a change that was taken back, and a *watch* is a `spec.watch`, which withholds nothing. The nodes list the
+//! commands that the caller can run next; the `legacy_` methods derive those for nodes before 0.5.0.
 
 use confman_api::delivery::ActionKind;
 use confman_api::ids::Timestamp as NodeTime;
@@ -54,7 +59,11 @@ impl Report<'_> {
         self.view.observed.iter().flat_map(|observed| &observed.workloads)
     }
 
-    /// Using no `ConfigMap` is no evidence that a workload reads over HTTP.
+    /// Whether `workload` may get no values at all. One that uses no `ConfigMap` is otherwise assumed to read over
+    /// HTTP.
+    ///
+    /// That is in doubt if the rollout is blocked, and the operator has a message about the workload or nobody has read
+    /// over HTTP.
     fn may_be_disconnected(&self, workload: &ObservedWorkload) -> bool {
         let is_suspect = workload.message.is_some() || self.view.readers.is_empty();
         self.view.blocked.is_some() && workload.config_maps.is_empty() && is_suspect
@@ -86,6 +95,7 @@ impl Report<'_> {
         }
     }
 
+    /// Says which applications get `change`, for the column GOES TO.
     fn audience(&self, change: &RolloutChangeView) -> String {
         let view = self.view;
         let staged = match change.state {

@@ -1,6 +1,11 @@
 //! Reconnects a workload that was onboarded without `--adopt`, and that a deploy has pointed back at its old `ConfigMap`.
 //!
 //! Nothing is imported. The workload only gets values that were approved for it, so no second admin is needed.
+//!
+//! For example, an onboarding copied the keys of `ConfigMap` `web` to `/teams/shop`, and pointed the Deployment at the
+//! projection `shop-live`. The next `helm upgrade` points it at `web` again, which is now *stale*: no published value
+//! reaches it. Usually `take_over` adopts `web`, so that the operator fills it too. If `shop-live` has a rollout of its
+//! own, `point_back` patches the Deployment instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +28,8 @@ use crate::text::comma_separated;
 
 type Files<'s> = BTreeMap<&'s str, &'s [u8]>;
 
-/// Such a rollout restarts only the workloads that use its own `ConfigMap`.
+/// Whether the projection `NAME-live` has a `rollout` of its own, the older alternative to `spec.rollout`. Such a
+/// rollout restarts only the workloads that use its own `ConfigMap`.
 pub(super) fn has_legacy_rollout(input: &Input, state: &State) -> bool {
     state
         .projection(&input.projection_name())
@@ -36,6 +42,8 @@ pub(super) fn is_stale(input: &Input, state: &State, workload: &Workload, map: &
     let published = published_files(input, state);
     let keys = adoption::entries(map).into_keys();
     let (known, unknown): (Vec<_>, Vec<_>) = keys.partition(|key| published.contains_key(*key));
+    // It is not stale if it is adopted with a folder, if none of its keys is published, or if no rollout restarts the
+    // workload, as one would after an earlier onboarding.
     if has_folder(state, &name) || known.is_empty() || !is_in_rollout(state, workload) {
         return Ok(false);
     }

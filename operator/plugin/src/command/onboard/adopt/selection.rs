@@ -27,6 +27,10 @@ pub(super) struct Selection<'s> {
     pub(super) restores_projection: bool,
 }
 
+/// Sorts the chosen `ConfigMap`s of `workload` into a `Selection`.
+///
+/// One that cannot be adopted only gets a note, unless no other is left. One that the operator has written, but whose
+/// projection was removed, is an error unless that projection can be derived again.
 pub(super) fn select<'s>(
     input: &Input,
     state: &'s State,

@@ -56,6 +56,8 @@ pub(super) fn extend_plan(
     };
     plan.awaited_maps = names.iter().filter(|name| !is_moved(name)).cloned().collect();
 
+    // The move has begun. Once the origin has given up a ConfigMap or its projections, the first steps are not planned
+    // again: the operator changes the remaining owners, and then only step 4 is left.
     if let Some((object, record)) = state.config_namespace.as_ref().zip(origin.record.as_ref()) {
         if plan.awaited_maps.is_empty() {
             return finish(input, workload, origin, (object, record), plan);
@@ -79,6 +81,8 @@ pub(super) fn extend_plan(
     let declared = declare(input, state, workload, origin, plan)?;
     access::grant(input, state, &declared, plan)?;
     values::copy(input, origin, plan)?;
+    // With review, this edit waits for its approval. Without, it would apply at once, so it is not written until the
+    // new path is ready.
     if !input.is_unreviewed || can_take_over(state, plan) {
         plan.setup
             .extend(leave(origin, &workload.reference()).map(Write::Patch));
@@ -94,6 +98,7 @@ fn can_take_over(state: &State, plan: &Plan) -> bool {
         && status.is_some_and(|status| plan.adoptions.iter().all(|it| status.projections.contains(it)))
 }
 
+/// Plans the `ConfigNamespace` of the new path, with the origin's projections and the `Record` of the move.
 fn declare(
     input: &Input,
     state: &State,
@@ -127,6 +132,7 @@ fn declare(
     Ok(desired)
 }
 
+/// Returns the stages of `rollout` that list `workload`, without anything else that they select.
 fn only_for(rollout: &ReaderRollout, workload: &WorkloadRef) -> ReaderRollout {
     let mut own = rollout.clone();
     own.stages.retain(|stage| stage.workloads.contains(workload));
@@ -160,6 +166,7 @@ fn leave(origin: &Origin, workload: &WorkloadRef) -> Option<JsonPatch> {
     JsonPatch::new(&origin.object, operations).filter(|_| spec != origin.object.spec)
 }
 
+/// Plans step 4. The annotation that records the move is removed last, once nothing else is left to patch.
 fn finish(
     input: &Input,
     workload: &Workload,

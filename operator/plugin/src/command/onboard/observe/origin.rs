@@ -1,4 +1,7 @@
 //! Reads the path that a workload moves from.
+//!
+//! That path is the *origin*. For example, `/teams/shop` has adopted the `ConfigMap`s of Deployment `web`, and `onboard
+//! /teams/shop/web web --adopt` moves them to the new path. `adopt/transfer.rs` plans the steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,10 +23,12 @@ use crate::failure::Failure;
 use crate::request::waiting::is_returning;
 use crate::{projection, standby};
 
-/// What the last steps of a move need, and the origin no longer has by then.
+/// What the last steps of a move need, and the origin no longer has by then. It is stored as JSON in an annotation of
+/// the new path's `ConfigNamespace`.
 #[derive(PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::command::onboard) struct Record {
+    /// The name of the origin's `ConfigNamespace`.
     pub(in crate::command::onboard) from: String,
     /// As `kind/name`, for the command that continues the move.
     #[serde(default)]
@@ -121,6 +126,8 @@ impl Origin {
         self.object.status.as_ref()?.rollout.as_ref()
     }
 
+    /// Returns a digest of the origin's present values of the keys that move. It differs from `Record::values` if one
+    /// has changed since they were copied.
     pub(in crate::command::onboard) fn values_id(&self) -> Digest {
         let digests = self.stored.values.values().map(|live| (live.key.as_str(), live.digest));
         Digest::of_canonical(&digests.collect::<Vec<_>>())

@@ -1,4 +1,7 @@
 //! Judges the deploy of one `ConfigMap`, from the `ConfigMap` itself and from what uses it.
+//!
+//! A verdict describes one poll. `wait.rs` takes its outcome as final only once that has lasted for its `patience`, so
+//! that a state which passes within seconds does not fail a pipeline.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -58,6 +61,7 @@ impl Verdict {
     /// `users` is `None` if they could not be listed. The wait has begun at `began_at`.
     pub(super) fn of(owner: &ConfigNamespace, map: &ConfigMap, users: Option<&[User]>, began_at: Timestamp) -> Self {
         let config_map = map.name_any();
+        // A deploy is unmerged if it was written without passing admission, and the operator has yet to merge it.
         let is_unmerged = Standing::as_accepted(owner, map).has_unmerged_deploy();
         // The marks of an unmerged deploy still describe the one before it.
         let mut status = deploy_status(&map.metadata).filter(|_| !is_unmerged);
@@ -78,6 +82,7 @@ impl Verdict {
             let by_usage = usage.and_then(|usage| usage.judge(state));
             by_usage.unwrap_or_else(|| (judge_state(state), Vec::new()))
         };
+        // The status can still say `Undone` while a new pod template rolls out, and would contradict the verdict.
         if outcome == Outcome::InProgress {
             status.take_if(|outdated| outdated.state.has_failed());
         }
@@ -128,6 +133,8 @@ impl Usage<'_> {
         }
     }
 
+    /// Judges a deploy whose pods Kubernetes replaces. It is failing if a workload has exceeded its progress deadline
+    /// or has a new pod in a crash loop, and otherwise in progress.
     fn judge_update(&self, pending: &Deploy) -> (Outcome, Vec<String>) {
         let workloads = self.users.workloads.iter();
         let failures = workloads.clone().filter_map(|workload| {
