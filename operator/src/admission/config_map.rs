@@ -2,6 +2,11 @@
 //!
 //! This module reads and asks; [`plan`] and [`deploy`] decide. It publishes nothing, since anyone can call the webhook.
 //! The operator acts on what Kubernetes has stored.
+//!
+//! The marks are the labels and annotations that Confman keeps on the `ConfigMap`. A deploy is an update by a tool such
+//! as Helm whose manifest has new content. If the projection has `acceptDeploys`, that edit is merged with the
+//! published values, and may be postponed until a canary has tested it. Otherwise the `ConfigMap` keeps the published
+//! values.
 
 pub(crate) mod deploy;
 pub(crate) mod plan;
@@ -30,7 +35,8 @@ use crate::config_map::writer::Writer;
 use crate::error::is_forbidden;
 use crate::runtime::lease;
 
-/// For each round of calls to the API server. After ten seconds in all, it would let the update pass unchanged.
+/// The time limit for each round of calls to the API server. The API server waits ten seconds for the webhook in all,
+/// and then lets the update pass unchanged.
 const STEP_TIMEOUT: Duration = Duration::from_secs(2);
 /// The parts of a `ConfigMap` that admission may change.
 const MUTABLE_PATHS: [&str; 6] = [
@@ -129,7 +135,10 @@ async fn admit_deploy(
     Ok(merged.admit())
 }
 
-/// Whether the caller knows the stored `ConfigMap`. One who calls the webhook directly must otherwise learn nothing of its rules.
+/// Whether the review's old object has the UID of the real `ConfigMap`.
+///
+/// Anyone can call the webhook with an invented review. A caller who does not know the UID must learn nothing of the
+/// namespace's rules, so the nodes are not asked.
 async fn is_genuine(api: &Api<ConfigMap>, stored: &ConfigMap) -> bool {
     let found = timeout(STEP_TIMEOUT, api.get_metadata(&stored.name_any())).await;
     matches!(found, Ok(Ok(map)) if map.uid() == stored.uid())

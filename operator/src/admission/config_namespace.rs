@@ -10,6 +10,13 @@ use super::state::Admission;
 use confman_translate as translate;
 
 /// Stamps the governance fields if they changed, and otherwise keeps the stored stamp.
+///
+/// A stamp covers a digest of those fields, and there are two digests. They differ only if `spec.workflow` omits
+/// `requireApproval` or `minApprovers`. In `digest` the omitted field is inherited. In `with_defaults` it has its
+/// default, as before cluster version 4. The operator reads the spec in the way that matches the stamp, so the choice
+/// of digest decides what the omitted field means.
+///
+/// `with_defaults` is used if the cluster is that old, or if the stored stamp has it and no governance changes.
 pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: ConfigNamespace = parse(require_object(request.object)?)?;
     let old: Option<ConfigNamespace> = request.old_object.and_then(|raw| serde_json::from_str(raw.get()).ok());
@@ -22,8 +29,9 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let cluster = admission.lookup.resolve_cluster(&request.namespace, cluster_ref).await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
 
-    // The governance digest covers rollout stages only if there are checks or a watch. So if the safeguards changed,
-    // force a new stamp, which is the only record of who changed them.
+    // The safeguards are the settings of the rollouts and the watch. The governance digest covers rollout stages only
+    // if there are checks or a watch. So if the safeguards changed, force a new stamp, which is the only record of who
+    // changed them.
     let safeguards = |namespace: &ConfigNamespace| translate::reader_rollout::safeguards(&namespace.spec);
     let with_same_safeguards = old.as_ref().filter(|old| safeguards(old) == safeguards(&new));
     let cluster = request.cluster_or_placeholder(cluster)?;
@@ -41,6 +49,11 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
         digest
     };
 
+    // `stored` and `old` both come from the object before this update. `stored` is set on every update, so that a new
+    // stamp can take the previous edit into account. `old` offers its stamp for reuse, and is `None` if the rollout
+    // settings have changed. `active_stamp` identifies the stamp that the nodes have applied, which is not the stored
+    // one while an edit is pending or was refused. The status has it in `signedGovernanceStamp`, or else in
+    // `governanceStamp`.
     let write = GovernanceWrite {
         new: &new.metadata,
         stored: old

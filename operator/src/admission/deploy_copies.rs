@@ -1,4 +1,8 @@
 //! Gives a pending deploy to the pods whose template is new with it. This needs neither the operator nor the nodes.
+//!
+//! A deploy is pending while admission keeps its edit out of the adopted (`shared`) `ConfigMap`. If the same release
+//! also changes a pod template, as with a new image, the new pods may need that edit. They are pointed at a copy of the
+//! `ConfigMap` that has it, while the old pods keep the old content.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

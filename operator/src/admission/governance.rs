@@ -1,5 +1,9 @@
 //! Admission logic shared by `ConfigNamespace` and `ConfmanCluster`: the governance stamp annotation, and reviews of
 //! changes that loosen governance.
+//!
+//! Governance stamps form a chain: each names its predecessor in `previous`. The active stamp is the one that the nodes
+//! have applied. The stored stamp is the one in the object's annotation, and is newer while its edit awaits approval or
+//! was refused. If Bob edits a spec that still has such an edit by Ada, his write carries hers along.
 
 use std::fmt::Debug;
 use std::time::Duration;

@@ -1,5 +1,10 @@
 //! Admission for a new pod: points it at copies of its `ConfigMap`s if it is new with a deploy, or a rollout offers it the
 //! place of a canary.
+//!
+//! There are two kinds of copy. A deploy's copy has an edit that the `ConfigMap` itself lacks so far, and goes to the
+//! pods whose template came with that edit. A canary's copy has the values that a rollout is testing. The rollout
+//! controller hands it out through an offer in the status of the `ConfigNamespace`, which a limited number of new pods
+//! may take before it expires; `claims` counts them.
 
 mod reads;
 

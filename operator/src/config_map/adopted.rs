@@ -1,4 +1,9 @@
 //! Plans what an adopted `ConfigMap` needs beyond its files.
+//!
+//! An adopted `ConfigMap` is still applied by its team's deployer, such as Helm. So a write by the operator must keep
+//! its owner references, its field managers and the annotation with its deploys. If an update that admission has missed
+//! has overwritten the content, writing the published values back is a repair. An annotation records the period of
+//! wrong content as `FROM/UNTIL`, since pods that started then may have read it.
 
 use confman_api::projection::Projection;
 use confman_translate::adoption::{self, REPAIRED_ANNOTATION};

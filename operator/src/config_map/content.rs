@@ -1,4 +1,8 @@
 //! Identifies and converts the content of a `ConfigMap`.
+//!
+//! `Projection` is here the files as the nodes render them. Its `permanent` map says what a file would be without
+//! temporary values, such as an active switch. A deploy is unrecorded if its edit has reached the `ConfigMap`, but has
+//! not been published on the nodes yet.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

@@ -67,6 +67,10 @@ pub(crate) fn find_open_request(owner: &ConfigNamespace, context: &Context) -> O
 
 impl FirstValues<'_> {
     /// Returns why the missing `ConfigMap` must not be created yet, if so.
+    ///
+    /// It waits if it was adopted and then deleted, since the deploy controller or the deployer brings it back. It also
+    /// waits if it is new or empty while a `ConfigSet` has yet to publish its keys, or if it is empty although keys are
+    /// expected.
     pub(crate) async fn find_awaited(
         &self,
         client: &OperatorClient,

@@ -2,6 +2,10 @@
 //!
 //! A copy then follows its original, so that its pods get the edits that plain Kubernetes would give them. It is deleted once
 //! nothing uses it.
+//!
+//! Copies are the extra `ConfigMap`s that Confman makes of a projected one, the original: for canary pods, for a
+//! pending deploy, as a snapshot of earlier content, or as a backup (`CopyKind`). To release one means to stop managing
+//! it.
 
 use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL};
 use confman_translate::config_map::copies::CopyKind;

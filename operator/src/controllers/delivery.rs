@@ -2,6 +2,11 @@
 //! their `ConfigNamespace`.
 //!
 //! A request also reports the descendants that have not finished with its change.
+//!
+//! A revision here is a log index. The progress is in `status.watchProgress`, which has a copy of the ledger, the
+//! nodes' list of unfinished changes. Legacy rollouts are those in `status.rollouts` that the ledger does not run. The
+//! stored report is the `Delivered` condition from the previous reconcile. Once it is final, later rollouts do not
+//! change it, but an undo or a crash loop can.
 
 mod below;
 mod legacy;

@@ -1,5 +1,8 @@
 //! The first step of `undo`: shows the ways back that the nodes offer, before anything is asked. It never aborts or
 //! reverts, so `undo` means the same in a script as at a prompt.
+//!
+//! A way back is an action that takes a published change back: `undo`, `deactivate`, aborting its rollout, or `revert`.
+//! The nodes list those that are open to the caller, quickest first. The undo itself is left to `decide`.
 
 use std::time::Duration;
 

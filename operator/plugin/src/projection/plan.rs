@@ -2,6 +2,10 @@
 //!
 //! Rendering loses types and renames keys. Both are taken from the live values, then from hints such as a `ConfigSet`,
 //! and only then from the `ConfigMap`.
+//!
+//! This is the reverse of a projection, for `recover` and for `import` from an adopted `ConfigMap`. For example, if the
+//! file `pool` has the text `20` and the live key `pool` is the number 10, the plan sets that key to the number 20. An
+//! entry is one file, member, property or variable of the `ConfigMap`. A live key without an entry is deleted.
 
 #[cfg(test)]
 mod tests;
@@ -147,6 +151,8 @@ impl Planner<'_> {
         })?;
         let mut live = self.by_entry_name(projection, self.store.values_for(projection));
         let mut hinted = self.by_entry_name(projection, self.hints.iter().map(|hint| (&hint.0, &hint.1)));
+        // An entry that a live value already renders needs no change. Any other gets its key and type from a hint that
+        // renders it, or else from the first live value or hint of its name.
         for (name, entry) in entries {
             let mut known = live.remove(&name).unwrap_or_default();
             if let Some((key, _)) = known.iter().find(|(_, value)| renders_as(projection, value, &entry)) {
@@ -164,6 +170,7 @@ impl Planner<'_> {
             };
             self.change(projection, &source, key, Some(value));
         }
+        // The remaining live keys have no entry. They are deleted, unless the format cannot hold them anyway.
         for (key, value) in live.into_values().flatten() {
             let inner = layout(projection).zip(inner_key(projection, &key));
             let is_omitted = inner.is_some_and(|(layout, inner)| layout.check_value(&inner, &value).is_err());

@@ -1,5 +1,8 @@
 //! Renders a request's diff for reviewers. The status holds only the start of a long diff, so the full diff is computed
 //! here from the request and its base value, or fetched from the nodes.
+//!
+//! A change is unsettled while it is temporary, or a rollout has not finished with it. If a key has such a change or is
+//! inherited, its base value alone does not give the diff, so the nodes must compute it.
 
 use std::fmt::Write as _;
 

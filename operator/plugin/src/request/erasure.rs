@@ -1,5 +1,9 @@
 //! Shows what an erasure removes, waits for its end, and finds the open ones. An erasure has no Kubernetes object, so
 //! all of this asks the nodes.
+//!
+//! An erasure is a reviewed request to remove stored data for good, such as a leaked password in a key's history. A
+//! copy is one place where the nodes have that data. The erasure is complete once every member has purged it, which
+//! means that the bytes are gone from its files too.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -225,6 +229,8 @@ enum Purge {
     Unknown(&'static str),
 }
 
+/// Asks whether every member has purged its files. `end` is the log index at which the erasure finished, or 0 if that
+/// is not known yet.
 async fn check_purge(nodes: &NodeConnection, end: u64) -> Purge {
     let status = match nodes.client.get_cluster_status().await {
         Ok(status) => status,

@@ -409,7 +409,10 @@ fn response_undo_summary(request: &PublishRequestView) -> Option<String> {
     Some(terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref()))
 }
 
-/// A recovery of root admins needs no approval either, but waits for objections.
+/// Whether a request is shown as unreviewed.
+///
+/// A request that recovers root admins needs no approval either, but is not shown so: it adds them after a delay, in
+/// which a root admin can reject it.
 fn is_unreviewed(required_approvals: u8, recovers_admins: bool) -> bool {
     required_approvals == 0 && !recovers_admins
 }

@@ -1,5 +1,9 @@
 //! Says what a published change waits for before applications get it, until when, and how to hurry it. What cannot be
 //! read is left out, because these notes only accompany a command's result.
+//!
+//! For example, a change is queued behind another one until that has finished its soak. The notes normally come from
+//! the nodes' view of the rollout (`for_readers`). The `legacy` functions read `status.rollouts` of the
+//! `ConfigNamespace` instead, for rollouts of projections that the operator runs without the nodes.
 
 use std::time::Duration;
 

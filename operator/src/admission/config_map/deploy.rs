@@ -2,6 +2,10 @@
 //!
 //! Each step needs an answer from outside, which the caller fetches: first the workloads, then the nodes' verdict, and then
 //! whether a copy can be created. Without an answer, the deploy arrives at once, as in plain Kubernetes.
+//!
+//! A deploy is an edit of an adopted `ConfigMap`, as by `helm upgrade`. A postponed deploy is pending: it waits in an
+//! annotation while the content stays as it is, and only pods that are pointed at a copy of the `ConfigMap` get it. The
+//! caller runs `merge`, `question_for_nodes`, `follow_verdict`, `needed_copy` and `admit`, in this order.
 
 use confman_api::deploy::{DeployRequest, DeployVerdict};
 use confman_crds::ConfigNamespace;
@@ -114,6 +118,9 @@ impl<'a> NewDeploy<'a> {
         let (deploy, conflicts) = deploys.prepare(&self.update, Some(self.attempt.user.to_owned()), now);
         let is_repeat = self.update.is_repeat && self.update.is_by_deployer && deploys.pending().is_some();
         let is_untried = deploys.pending().is_some_and(|pending| !pending.has_failed);
+        // A new deploy starts as `AtOnce`, with the reason that applies if the nodes never answer. Only
+        // `follow_verdict` postpones it. A repeat of the pending deploy stays pending, unless no operator runs that
+        // could ever finish it.
         let arrival = match &surroundings {
             _ if deploys.is_in_effect(&deploy) => Arrival::InEffect,
             _ if !self.update.is_by_deployer && !self.is_detached => Arrival::AtOnce(OTHER_WRITER.to_owned()),

@@ -1,4 +1,12 @@
 //! Decides what becomes of an update of an adopted `ConfigMap`, without I/O.
+//!
+//! `stored` is the object before the update, `attempted` is what the writer has sent, and `admitted` is what the API
+//! server stores instead. The marks are Confman's labels and annotations, one of which holds the state of the deploys
+//! (`Deploys`).
+//!
+//! If the `ConfigMap` is no longer projected, the update passes and ends the adoption (`release`). If its projection
+//! has `acceptDeploys`, new content is a deploy (`accept`). Otherwise the published values stay, and new content is
+//! only recorded for a later review, unless the `ConfigMap` is paused (`ignore`).
 
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption;
@@ -141,6 +149,8 @@ fn accept<'a>(
     }
 
     let update = deploys.interpret(&stored.metadata, attempted, attempt.manager);
+    // The update has no edit of the content. It may still discard the pending deploy, by removing the annotation that
+    // describes it.
     let Some(update) = update.filter(|update| !update.is_by_hand() || attempt.has_other_content()) else {
         let is_discarded = annotation(&stored.metadata, PENDING_ANNOTATION).is_some() && !attempt.keeps_note();
         if is_discarded {

@@ -1,6 +1,10 @@
 //! Reads what a new pod may get, normally in one round trip. Offers and deploys are read live, because a cache could miss
 //! one that was stored just before the pod. The API server's cache only tells which `ConfigNamespace`s to read: a consistent
 //! list can wait 100 ms for etcd's next progress notification.
+//!
+//! An owner is a `ConfigNamespace` that projects one of the pod's `ConfigMap`s or monitors its workload. An offer, in
+//! the owner's status, lets new pods become canaries. A pending deploy, in an annotation of the `ConfigMap`, is an edit
+//! that its content lacks so far.
 
 use std::collections::{BTreeMap, BTreeSet};
 

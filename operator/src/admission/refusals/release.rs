@@ -1,4 +1,8 @@
 //! Decides which updates would split a release whose `ConfigMap` was refused.
+//!
+//! A release is the set of objects that one run of Helm or kubectl applies. It is split if a workload or Service
+//! changes while the `ConfigMap` keeps its old content. For example, a Service would target a new port on which no pod
+//! listens, because the file that sets the port was refused.
 
 use confman_crds::ROLLOUT_RESTART_ANNOTATION;
 use confman_translate::pod_template;

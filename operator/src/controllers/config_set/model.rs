@@ -1,4 +1,9 @@
 //! Types that the `ConfigSet` controller's steps share, and accessors for a `PublishRequest`'s status.
+//!
+//! An edit is one change of a set's spec. Admission stamps it in `spec.edit`, with the keys that it prunes, and it
+//! becomes one `PublishRequest`. To renew an edit is to have it stamped again in its author's name, with other keys to
+//! prune. Siblings are the other sets of the same `ConfigNamespace`. A supplier is a set that must publish a key before
+//! this one may prune it (see `order`). A set answers for the keys that it manages and may prune (see `ownership`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

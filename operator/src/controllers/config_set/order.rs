@@ -186,6 +186,10 @@ pub(crate) async fn find_premature_deletes(
 }
 
 /// Returns `None` if a deletion of `key` need not wait for `set`, and else whether readers would lack the key.
+///
+/// `is_above` says that the deleting set inherits from `set`. `Some(true)` means that `set` has yet to add the key.
+/// `Some(false)` means that readers would only get an outdated value, or that the status of `set` is not up to date
+/// yet.
 fn supplies(set: &ConfigSetSummary, key: &str, is_above: bool) -> Option<bool> {
     if !set.is_observed() {
         // Its next status will tell.

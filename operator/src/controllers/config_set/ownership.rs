@@ -2,6 +2,10 @@
 //!
 //! A set answers for a key once the key's value has come from Git and the set lists it. It does so until the key is
 //! deleted, or another set has taken it over. The keys of a deleted set pass to the set that continues it.
+//!
+//! To answer for a key means to manage it: the set may prune it once no set lists it. For example, if the set `web`
+//! with the keys `a` and `b` is deleted, and a new set `shop` lists only `a`, then `shop` is the heir of `web` and may
+//! prune `b`. Without an heir, both keys stay live and are reported as abandoned.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,6 +33,7 @@ impl Ownership {
 
         let (name, mut candidates) = (observed.set.name_any(), published_keys(observed));
         let is_accepted = observed.was_live() || observed.request_state().is_some();
+        // Every set sees the records of deleted sets, so only the first by name deals with those without an heir.
         let is_first = observed
             .siblings
             .iter()

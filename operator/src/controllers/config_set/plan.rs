@@ -1,4 +1,10 @@
 //! The plan step: decides whether the latest edit needs a request, and which requests to withdraw or delete.
+//!
+//! An edit is one change of the spec, which admission stamps in `spec.edit` with the keys that it prunes. The sets of
+//! one Git commit arrive one by one, so that list can turn out wrong, as when a key moves to another set. The operator
+//! then renews the edit: it has admission stamp it again with another list, which gives it a new request. An edit that
+//! prunes also waits for its suppliers, the sets that have yet to publish those keys. It is overtaken if someone else
+//! writes one of its keys meanwhile.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -88,6 +94,8 @@ fn edit_state(observed: &Observed, ownership: &Ownership, may_renew: bool) -> Ed
     }
 }
 
+/// Returns the state of an edit that has not been published. Only one that prunes or was renewed can be held back
+/// before its request is created.
 fn unpublished_state(observed: &Observed, differing: &[String]) -> EditState {
     let moved = moved_keys(observed);
     if !moved.is_empty() {

@@ -1,4 +1,7 @@
 //! Reports how the descendants of a namespace are doing with a change that they inherit from it.
+//!
+//! For example, a change of `/shop` also goes through the rollout of `/shop/eu`, and its request is not delivered while
+//! that rollout is unfinished. A revision here is the log index of a publish or an undo.
 
 use std::collections::BTreeSet;
 
@@ -85,6 +88,10 @@ pub(crate) fn unfinished_revisions(status: &ConfigNamespaceStatus) -> BTreeSet<i
 
 impl Descendant {
     /// Whether pods may still have the change at `revision`, which was undone at `undo`.
+    ///
+    /// Once the rollout controller has seen the undo, its status says which workloads are still returning to the
+    /// earlier values. Until then, pods are assumed to have the change if the status lists it and the rollout restarts
+    /// any workload.
     fn is_behind(&self, revision: i64, undo: i64) -> bool {
         let ledger = ledger_progress(&self.status).filter(|rollout| rollout.covers_all);
         let Some((watch, rollout)) = self.status.watch_progress.as_ref().zip(ledger) else {

@@ -1,4 +1,9 @@
 //! Writes the `ConfigMap`s of a planned step, and asks the nodes for their part.
+//!
+//! For each adopted `ConfigMap`, it first stores the state of its deploys (edits by a tool such as Helm) and the
+//! content that follows from them. It then updates the copies, which give a pending deploy to the pods of a new
+//! template, and the backup. The nodes are asked last, so that the pods do not depend on them, and their answer is
+//! stored too.
 
 use std::time::Duration;
 

@@ -1,4 +1,13 @@
 //! Decides the next step of each deploy, without I/O.
+//!
+//! A deploy is an edit of an adopted `ConfigMap` by a tool such as Helm. It is pending while the content lacks it,
+//! staged once it is sent to the nodes for a rollout, and unrecorded if it has reached the content but the nodes lack
+//! it. Siblings are `ConfigMap`s that share a workload. `Store` is what the nodes know, and is `None` if they were not
+//! asked or do not answer.
+//!
+//! A pending deploy first waits for `GRACE_PERIOD`. If a new pod template arrives, Kubernetes rolls the edit out with
+//! it. Otherwise the deploy is staged and gets a canary. It skips the canary if its rollout stays blocked, unless it
+//! has failed before.
 
 use std::time::Duration;
 
@@ -68,6 +77,11 @@ impl Planned {
     }
 }
 
+/// Returns one plan for each of `observed.maps`, in the same order.
+///
+/// Siblings depend on each other, so there are three passes, and each sees the results of the one before. The first
+/// follows each `ConfigMap`'s own content and rollout, the second its workloads, and the third chooses the request to
+/// the nodes.
 pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
     let now = observed.now;
     let mut plans: Vec<_> = observed.maps.iter().map(|map| follow(observed, map)).collect();
@@ -288,6 +302,10 @@ fn follow_siblings(planned: &mut Planned, siblings: &[&Deploys]) {
     }
 }
 
+/// Chooses at most one request to the nodes.
+///
+/// In order of priority, it ends a healthy bake that a newer deploy waits for, withdraws a staged deploy that is no
+/// longer wanted, records the unrecorded deploys, or stages the pending one.
 fn next_request(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now: Timestamp) -> Option<NodeRequest> {
     let has_newer = find_awaiting_rollout(deploys, now).is_some();
     if let Some(revision) = store.rollout.endable_bake.filter(|_| has_newer) {

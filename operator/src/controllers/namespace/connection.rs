@@ -121,7 +121,9 @@ pub(super) async fn sync(
         return Ok((connection(Some(name.to_owned())), None));
     }
 
-    // An object that already uses the copy rarely writes it, and must not wait behind new ones.
+    // New objects of one Kubernetes namespace take turns, and the lock holds the copy that was last checked, so that
+    // the next one can reuse it. An object that already uses the copy rarely writes it, and must not wait behind new
+    // ones.
     let mut turn = match in_use {
         Some(_) => None,
         None => Some(context.ca_copies.lock(object).await),

@@ -1,4 +1,7 @@
-//! Passes the failed deploys in the statuses on to Prometheus, and to the nodes, which list them under Now.
+//! Reports the failed deploys of adopted `ConfigMap`s, from `status.deploys` of each `ConfigNamespace`, as a Prometheus
+//! metric and to the nodes, which list them on the web console's page "Now".
+//!
+//! A cluster whose last failure is gone gets one more report, which is empty and clears its list.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

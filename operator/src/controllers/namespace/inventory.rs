@@ -1,5 +1,9 @@
 //! Lists which `ConfigMap`s of a namespace are written, and which are held. It needs no values, so it also works for a
 //! namespace that a restored cluster does not know.
+//!
+//! A `ConfigMap` is written once the operator has projected values into it. It is held if its content is from another
+//! history than that of the store, which is the nodes' data, as after a restore (see `config_map/hold.rs`). A suspect
+//! may be held, and is checked again against a fresh read of the store's history.
 
 use std::collections::{BTreeMap, BTreeSet};
 

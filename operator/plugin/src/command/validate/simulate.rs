@@ -2,6 +2,9 @@
 //!
 //! The base comes first, as the published state. Then come the namespaces, then the changed values, and last a check of
 //! every view, which finds the unchanged values that a new schema refuses.
+//!
+//! The base is the manifests of `--base`, which stand for what is already published. The head is the manifests that are
+//! being checked. A writer is a `ConfigSet` or `PublishRequest` that publishes values to a namespace.
 
 mod final_keys;
 mod group;

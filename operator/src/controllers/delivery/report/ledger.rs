@@ -1,4 +1,17 @@
 //! Reports on the changes in a namespace's ledger, from `status.watchProgress`.
+//!
+//! The ledger is the nodes' list of the changes that have not finished their rollout. The rollout controller copies it
+//! into the status of the `ConfigNamespace`, and this file turns that copy into a `Delivered` condition: for one
+//! change, or for the whole namespace if `change` is `None`. A revision here is a log index.
+//!
+//! Four fields have similar names. `watch` is `status.watchProgress`, which has the state of the workloads, for a
+//! rollout as well as for `spec.watch`. `rollout` is `status.watchProgress.rollout`, which has the ledger's changes and
+//! the running stage. `status.rollout` is not progress, but the `spec.rollout` that is in effect. `status.rollouts` has
+//! one entry for each projection that a rollout writes.
+//!
+//! If `covers_all` is set, the ledger also runs the projections' rollouts and the watch. Each entry of
+//! `status.rollouts` is then only a mirror of that progress, and all that is read from it here is why its `ConfigMap`
+//! cannot be written. Otherwise the ledger runs only `spec.rollout`, and `legacy.rs` reports on `status.rollouts`.
 
 use std::collections::BTreeMap;
 
@@ -38,6 +51,10 @@ struct Ledger<'a> {
 
 impl ReportBuilder {
     /// Adds the state of `change`, or that of the whole namespace.
+    ///
+    /// A change is finished once the operator has seen it and the ledger no longer lists it. An outcome that needs no
+    /// pods, such as a replaced change, is reported alone. Otherwise this adds an entry for each unfinished change and
+    /// each obstacle, and `finish` picks the worst.
     pub(super) fn add_ledger(
         &mut self,
         status: &ConfigNamespaceStatus,
@@ -46,6 +63,8 @@ impl ReportBuilder {
         change: Option<PublishedChange>,
     ) {
         let ledger = Ledger { status, watch, rollout };
+        // An entry can stand for a range of publishes. The namespace's report leaves out a `fixed` entry: a failed
+        // change whose keys every reader has since got from a later change.
         let is_about = |entry: &&PendingChange| {
             change.map_or(!entry.fixed, |change| {
                 (entry.first_revision..=entry.revision).contains(&change.revision)
@@ -61,6 +80,8 @@ impl ReportBuilder {
         // Some changes have an outcome that does not depend on any pod.
         let unused = change.and_then(|change| rollout.unused.iter().find(|unused| unused.revision == change.revision));
         if let Some(change) = change {
+            // The request published its change before the rollout or watch was configured, so there is nothing to
+            // report. A request that found its values already live still gets a report on them.
             if pending.is_empty() && change.revision <= watch.first_revision && change.origin == ValueOrigin::Own {
                 return;
             }
@@ -81,6 +102,8 @@ impl ReportBuilder {
         let mut workloads = Vec::new();
         let left_out = unused.map_or(&[][..], |unused| &unused.workloads);
         for workload in watch.workloads.iter().filter(|workload| !is_among(workload, left_out)) {
+            // Pods can restart without a pending change, as after an undo. The namespace's report then shows their real
+            // state, where `workload_state` would call them delivered.
             let is_shown_live = change.is_none() && pending.is_empty() && is_restarting(workload);
             workloads.push(if is_shown_live {
                 workload.clone()
@@ -90,7 +113,8 @@ impl ReportBuilder {
         }
         self.entries.extend(pending.iter().map(|entry| ledger.describe(entry)));
 
-        // A disconnected workload has also lost the changes that it once had.
+        // A disconnected workload neither uses a projection nor reads over HTTP. It lacks even the changes that it once
+        // had, so a finished change does not count as delivered.
         let is_lost = pending.is_empty() && !rollout.disconnected.is_empty();
         if change.is_none() || is_lost || pending.iter().any(|entry| !entry.failed) {
             self.add(
@@ -146,8 +170,11 @@ impl ReportBuilder {
         }
     }
 
+    /// Adds the outcome of a finished change: `Untested` if it ran on no pod, or a stage had none, and otherwise
+    /// `Delivered`. Crash loops are added only for the changes that ran last.
     fn add_finished(&mut self, ledger: &Ledger<'_>, workloads: &[WorkloadStatus], is_latest: bool) {
         let Ledger { status, watch, rollout } = *ledger;
+        // Whether the ledger runs `spec.rollout`, and not only projections' rollouts or a watch.
         let has_readers = status.rollout.is_some() || !rollout.covers_all;
         let has_no_pods = !workloads.is_empty() && workloads.iter().all(|workload| workload.desired == 0);
         if has_no_pods && has_readers {
@@ -181,6 +208,8 @@ impl ReportBuilder {
                 .filter(|workload| workload.state == State::Waiting);
             waiting.any(|workload| is_among(workload, std::slice::from_ref(name)))
         };
+        // `missing` names the listed workloads that do not exist. They block changes (`missing_blocks`) only if the
+        // namespace has readers, so not before the application is first installed.
         if rollout.missing_blocks && !rollout.missing.iter().all(is_named) {
             self.add(DeliveryReason::RolloutBlocked, "", describe_missing(status));
         }

@@ -1,4 +1,9 @@
 //! Reports on the rollouts of projections and on watches from before cluster version 5, which have no ledger.
+//!
+//! The ledger is the nodes' list of unfinished changes (see `ledger.rs`). Without it, `add_rollout` reads one entry of
+//! `status.rollouts`, and `add_watch` reads `status.watchProgress`. Both report on one `change`, or on the newest
+//! content if that is `None`. Changes are identified by their log index, or revision. In these statuses, `held`
+//! failures are failed changes that are kept from the pods, while `withheld` lists the changes whose keys are secrets.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
 //! Declares the namespaces of the base, and then those of the manifests.
+//!
+//! The base is the manifests of `--base`, which stand for what is already published; `head` has those that are being
+//! checked. The base's namespaces are declared twice: first without schemas and workflow rules, so that their values
+//! can be published even if they are older than those rules, and then in full.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +20,9 @@ use crate::command::validate::{plan, schemas};
 impl<'a> Simulation<'a> {
     /// Declares the base's namespaces without their rules. A renamed object takes over its path from the start.
     ///
-    /// Returns those that must wait for their ancestors' values, because they await the handover of a folder.
+    /// Returns the namespaces that are not declared yet, because an ancestor has keys in the folder of their path, as
+    /// `/shop` has with `db/host` for `/shop/db`. `publish_base` declares them and their descendants after the
+    /// ancestor's values.
     pub(super) fn declare_base_paths(&mut self) -> BTreeMap<&'a NamespacePath, Claim> {
         let group = self.group;
         let folders = folders_with_keys(&group.base);

@@ -1,4 +1,9 @@
 //! Finds the keys that each `ConfigSet` drops, and the sets that it must wait for, as the operator would.
+//!
+//! A set drops a key if it listed that key in the base, and no set of the namespace lists it now. If the set itself was
+//! removed, its dropped keys pass to its heir: the first remaining set that lists one of its keys. A supplier is a set
+//! in an ancestor or descendant that adds a key which another set prunes. It must be published first, so that readers
+//! never lack the key.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,8 @@
 //! Publishes the values of the base, and submits those that the manifests change.
+//!
+//! The base is the manifests of `--base`, which stand for what is already published. Each changed `ConfigSet` or
+//! `PublishRequest` becomes a `Submission`. One may be valid only after another, so they are tried in rounds, until a
+//! round publishes nothing or the retries are used up. What is left is reported as refused, or as having no safe order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,6 +67,7 @@ impl<'a> Simulation<'a> {
         while retries <= MAX_RETRIES {
             let count = pending.len();
             pending.retain_mut(|submission| {
+                // A submission stays for the next round if it waits for another set, or is refused.
                 let is_waiting = submission.suppliers.iter().any(|(_, set)| unpublished.contains(set));
                 if is_waiting || !self.try_submission(submission) {
                     return true;
