@@ -1,5 +1,10 @@
 //! Removes the bytes that a sweep has replaced from this member's files: first from the state, then from the snapshot,
 //! then from the log. Each step checks its result and can be repeated. The caller sees to the free space.
+//!
+//! A *sweep* erases, expires or re-encrypts stored values through Raft, but their old bytes stay in RocksDB's files, in
+//! the snapshot and in the log entries that wrote them. Each member therefore runs a *purge* of its own:
+//! `rewrite_state`, `replace_old_snapshot`, then `compact_log`. The last step also needs Raft's own log purge, which
+//! only drops entries, to have passed the end of the sweep.
 
 #[cfg(test)]
 mod tests;
@@ -29,6 +34,7 @@ const BLOB_GARBAGE: &CStr = c"rocksdb.live-blob-file-garbage-size";
 struct Rewritten {
     /// The log index at which the sweep has ended.
     index: u64,
+    /// The highest RocksDB file number from before the rewrite. Files up to it may have the replaced bytes.
     last_old_file: u64,
 }
 
@@ -45,6 +51,7 @@ impl Rewritten {
         })
     }
 
+    /// Returns whether `snapshot` includes the whole sweep, and has no file from before the rewrite.
     fn covers(self, snapshot: &SnapshotDir) -> bool {
         let manifest = snapshot.manifest();
         let mut files = manifest.files.iter();
@@ -80,6 +87,8 @@ impl StoreStats {
         }
         let row = self.log.get_cf(meta_family(&self.log), keys::COMPACTED_KEY);
         let checked = row.map_err(LogError::Access)?.as_deref().and_then(Rewritten::decode);
+        // The last step copies the state's record to the log database. The two differ again after a later sweep, or
+        // once a snapshot with another record has been installed.
         let is_done = checked.is_some() && checked == visible.rewritten().map_err(LogError::Purge)?;
         Ok((!is_done).then_some(index))
     }

@@ -2,6 +2,12 @@
 //!
 //! `StateReader` serves single lookups directly. `StateReader::read` gives a consistent view for lists and for reads
 //! that span several rows.
+//!
+//! A view has two sources: rows from a RocksDB snapshot, and the in-memory `VisibleState` with the namespaces and
+//! indexes. The snapshot is taken later, so the rows can be newer. `stored_rollout` and `find_expiring` allow for that.
+//!
+//! In this module and its children, *held* values are earlier versions that a view shows in place of the live ones, as
+//! for a reader from whom a rollout withholds a change. See `with_held_values`.
 
 mod audit;
 #[cfg(test)]

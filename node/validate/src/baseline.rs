@@ -1,5 +1,13 @@
 //! Finds the values that a change is compared with. Diffs, approver rules and warnings all start from
 //! [`History::last_good_as_of`].
+//!
+//! The published value is often the wrong one to compare with: it may be *unsettled*, that is temporary or not through
+//! its rollout. A key's *stack* lists the values that readers can have, newest first, down to the settled one; each is
+//! a *layer*. The *last good* value is the newest permanent layer that has not failed. If `pool` was 20, and 999 then
+//! failed in the canary, a request for 30 is shown as a change from 20.
+//!
+//! A value *carries* an earlier change if it keeps that change's edits, such as a line in a file. See
+//! `docs/adr/0043-unsettled-changes.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -178,8 +186,11 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         self.history.value(owner, key, layer.number)
     }
 
-    /// Lists the remembered failures, own and inherited, with what `value` has left of each, unless a stack still has
-    /// them. A secret is compared only if `value` `is_stored` already.
+    /// Lists the failed versions of `key`, own and inherited, with what `value` keeps of each. Failures that are still
+    /// in a stack are left out, since the caller reports those from there.
+    ///
+    /// `is_stored` is true if `value` is that of an earlier version. Otherwise a secret is not compared, because the
+    /// result would confirm a guess.
     pub(crate) fn past_failures(
         &mut self,
         key: &ConfigKey,
@@ -213,6 +224,7 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                         continue;
                     }
 
+                    // Repeating the failed value exactly counts as keeping it, unless the last good value is the same.
                     let is_same =
                         value.map(ConfigValue::digest) == failure.digest && failure.digest != last_good.digest;
                     let edits = self.history.failed_edits(provider, key, failure)?;
@@ -305,6 +317,7 @@ pub(crate) fn replaced_values<V: Snapshot>(
         return Ok(vec![None]);
     };
     let mut numbers = BTreeSet::from([*version]);
+    // An undo or expiry is compared only with the published value.
     if !matches!(intent.delivery, Delivery::Ending(_)) {
         numbers.insert(history.last_good_at(namespace, key, *version)?.number);
     }

@@ -1,4 +1,8 @@
-//! Tells which existing keys a schema reaches once it is bound, or bound again.
+//! Warns about existing keys when a namespace binds a schema: those that become secret, and those that an old binding
+//! misses.
+//!
+//! A binding keeps the meaning that schemas had at the cluster version of its time (`schema_bound_at`). An old one may
+//! thus not apply to another spelling of a key, or to a setting inside a Spring file, until the schema is bound again.
 
 use std::sync::Arc;
 

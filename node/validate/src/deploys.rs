@@ -1,4 +1,8 @@
 //! Validates a deploy as a direct write of several keys, and its withdrawal as both an undo and an abort.
+//!
+//! A *deploy* is an edit of an adopted `ConfigMap`, as by `helm upgrade`, which the operator publishes without review.
+//! It is *applied* if pods have its values already, and *staged* if it was published ahead of its canary. See "Life of
+//! a deploy" in `docs/development/architecture.md`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -60,8 +64,11 @@ impl Validator {
     }
 }
 
-/// Lists the changes among `withheld` without which `deploy` can reach its `ConfigMap`. Until it is applied, the operator
-/// takes the earlier deploys along with it.
+/// Lists the changes among `withheld` that the `ConfigMap` may lack when it gets `deploy`, which must be valid without
+/// them.
+///
+/// An earlier staged deploy of the same namespace is not listed, unless it has failed or `deploy` is applied already:
+/// the operator delivers the two together.
 fn list_missing_changes<V: Snapshot>(
     view: &V,
     deploy: &PublishDeploy,

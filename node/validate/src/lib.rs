@@ -7,6 +7,13 @@
 //!
 //! Handlers also use the validator for dry runs, warnings and schema lookups, and its `Gate` to tell which values are
 //! secret.
+//!
+//! Two terms recur. A namespace's *lineage* is itself and its ancestors, nearest first. Its inheritance *layers*, or
+//! *providers*, are those of them that it gets values from.
+//!
+//! Most commands are cheap, so a caller can first try a copy made by `inline` or `quick`. Such a copy fails with
+//! `TakesLong` before any expensive step (`defer_if`), and the caller then repeats the call with the full validator on
+//! a blocking thread.
 
 mod active_schemas;
 pub mod baseline;

@@ -1,4 +1,15 @@
-//! Decides in which views an edit must keep the relations between keys, while other changes are unsettled.
+//! Checks an edit against the schema rules that relate several keys ("relations"), in each view that applications can
+//! get.
+//!
+//! A change is *unsettled* while it is temporary, or a rollout has not finished with it. A rollout lists its unfinished
+//! changes in its *ledger*. A *view* is a namespace's effective values without some unsettled changes, which the code
+//! calls `omitted`. The *published* view omits none, and the *last good* view omits all those of the ledger. An
+//! *ending* is an undo or an expiry.
+//!
+//! For example, a schema requires `cert` if `tls` is true, and `cert` was set by a change that expires in an hour.
+//! Setting `tls` to true is valid in the published view, but is refused because of the view after the expiry. Only
+//! violations that the edit adds count. `docs/adr/0043-unsettled-changes.md` has a table of the views that each kind of
+//! edit must pass.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,7 +39,9 @@ pub(super) enum Delivery<'a> {
     /// Through the stages, whose views are validated when they start.
     #[default]
     Ordinary,
+    /// Through the stages too, but ahead of the changes that are already in the rollout.
     Urgent,
+    /// The edit is the activation of a standby change, and waits for no other change.
     Activation,
     /// The edit is the undo or expiry of this change, and reaches readers at once.
     Ending(&'a WithheldChange),
@@ -76,10 +89,17 @@ impl<'a> Intent<'a> {
 /// What the checks of all namespaces have found out about rollouts.
 #[derive(Default)]
 pub(super) struct RolloutFindings {
-    /// The rollouts on whose state the result depends.
+    /// The rollouts on whose state the result depends. The verdict is outdated if one of them changes before it is
+    /// applied.
     pub(super) read: BTreeSet<NamespacePath>,
+    /// The rollouts in which the edit is accepted, but would make a view invalid.
+    ///
+    /// The state machine acts on this in `node/core/src/apply/staging`. For an activation or an ending, it returns the
+    /// rollout's running and paused changes to the queue. An urgent change does not start by itself if the conflict is
+    /// in its own rollout, and also enters the ledger of an ancestor's rollout if the conflict is there.
     pub(super) conflicts: BTreeSet<NamespacePath>,
-    /// True if a view is invalid although the published one is valid.
+    /// True if the edit is invalid in a view other than the published one. This also refuses an exact undo, which may
+    /// otherwise ignore most violations.
     pub(super) has_hidden_violation: bool,
 }
 
@@ -88,18 +108,26 @@ pub(super) struct Relations<'r, 'a, V> {
     pub(super) views: &'r mut ServedViews<'a, V>,
     pub(super) findings: &'r mut RolloutFindings,
     pub(super) schemas: &'r SchemaSet,
+    /// What the edit does to the namespace that is checked, which is `source` or one of its descendants.
     pub(super) effect: &'r ViewEffect,
+    /// The namespace that is edited.
     pub(super) source: &'r NamespacePath,
     pub(super) edit: &'r Unpublished<'r>,
     pub(super) delivery: Delivery<'r>,
     /// See [`Intent::missing`].
     pub(super) missing: &'r [Arc<Unsettled>],
-    /// The changes that the last good view lacks, if the edit is compared with that view. [`Self::check`] finds them.
+    /// The changes to omit for the last good view: those of the ledgers, and those that may end. `check` fills it in,
+    /// and leaves it empty unless the edit is compared with that view.
     pub(super) beyond_last_good: Vec<Arc<Unsettled>>,
 }
 
 impl<V: Snapshot> Relations<'_, '_, V> {
-    /// Returns the violations that refuse the edit, or `None` if nothing is unsettled and there is only the published view.
+    /// Returns the violations that refuse the edit, or `None` if nothing is unsettled and there is only the published
+    /// view.
+    ///
+    /// It checks the published view, then the views after changes have ended, then `kept_violations`, and stops at the
+    /// first that has violations. An edit that does not queue like an ordinary one is then checked in the views of each
+    /// ledger. A deploy is checked last.
     pub(super) fn check(
         &mut self,
         compares_with_last_good: bool,
@@ -141,11 +169,15 @@ impl<V: Snapshot> Relations<'_, '_, V> {
             let is_own = !owner.path.is_below(self.source);
             found = match self.delivery {
                 Delivery::Urgent if is_own && found.is_empty() => self.check_urgent(&owner.path, rollout, &withheld)?,
-                // Only people read the published view, unless it is projected to `ConfigMap`s.
+                // Applications get the rollout's views, and only people read the published one. So for an activation,
+                // the result in the last good view replaces the violations found so far. They stand if the namespace is
+                // projected, because a `ConfigMap` can then have the published view.
                 Delivery::Activation
                     if found.is_empty() || !effect.lineage().first().is_some_and(|own| own.is_projected()) =>
                 {
                     let last_good = self.check_at_once(&owner.path, rollout, &may_end)?;
+                    // A descendant's rollout cannot refuse an activation that is valid so far. The call above is then
+                    // needed only for what it records in `findings`.
                     if is_own || !found.is_empty() {
                         last_good
                     } else {
@@ -163,8 +195,11 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         Ok(Some(found))
     }
 
-    /// Any deploy can reach its `ConfigMap` without a stage, so it must be valid in the last good view, with and without
-    /// the running changes. The refusal lasts only until another change has settled, and quotes no value.
+    /// Refuses a deploy that is invalid with the values that pods have, since any deploy can reach its `ConfigMap`
+    /// without a stage.
+    ///
+    /// It must be valid without all the `missing` changes, and without only those that no pod has yet. The refusal
+    /// lasts only until another change has settled, and quotes no value.
     fn check_deploy(&mut self, may_end: &[Arc<Unsettled>]) -> Result<(), ValidationError<V::Error>> {
         let missing = self.missing;
         let Some(oldest) = missing.first() else { return Ok(()) };
@@ -188,7 +223,11 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         Ok(())
     }
 
-    /// Lists the temporary changes of this view, and the unsettled overrides that keep the edit from it for now.
+    /// Lists the temporary changes of this view, and the unsettled changes whose end would let the edit through to it.
+    ///
+    /// An override in a descendant normally *shields* it from an ancestor's edit of that key. If the override is
+    /// temporary or still in a rollout, it can vanish, and the descendant then inherits the edit. `unshielded` lists
+    /// the changes behind such overrides.
     fn changes_that_may_end(&mut self) -> Result<Vec<Arc<Unsettled>>, ValidationError<V::Error>> {
         let providers: Vec<_> = self.effect.layers().map(|layer| &layer.path).collect();
         let mut changes = self.views.temporary_changes(&providers)?;
@@ -198,6 +237,11 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         Ok(changes)
     }
 
+    /// Returns the keys on which the edit's new violations can depend, so that the end of a temporary change of other
+    /// keys need not be tried.
+    ///
+    /// These are the edit's own keys if the schemas judge each key on its own, as `required` does. Any key can matter
+    /// if they do not, or if the edit changes which namespaces the view inherits from (its providers).
     fn deciding_keys(&self) -> DecidingKeys {
         let stored_providers = inheritance_chain(iter_lineage(self.effect.lineage())).map(|provider| &provider.path);
         let keeps_providers = stored_providers.eq(self.effect.layers().map(|provider| &provider.path));
@@ -212,7 +256,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         DecidingKeys::Only(keys)
     }
 
-    /// An urgent change must not need a failed one. If it needs another withheld change, it waits for that.
+    /// Refuses an urgent change that is invalid without the failed changes. If it is invalid in another view of the
+    /// rollout, this only records a conflict, so that the change waits.
     fn check_urgent(
         &mut self,
         path: &NamespacePath,
@@ -230,6 +275,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
             violations.extend(self.blame(&omitted, failed)?);
             return Ok(violations);
         }
+        // In its own rollout, the urgent change starts a new attempt, and is served with the changes that then stay
+        // running or paused. An ancestor's rollout goes on as it is, so all its views count.
         let overtaken = rollout.after_starting(&BTreeSet::new());
         let views = if path == self.source {
             let mut selected = overtaken.views();
@@ -259,6 +306,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
                 .iter()
                 .all(|index| omitted.iter().any(|change| change.index == *index))
         };
+        // The `lasting` views are the last good one, with and without the active standby changes. The `running` views
+        // have a change that can be returned to the queue.
         let (lasting, running): (Vec<_>, Vec<_>) = rollout.views().into_iter().partition(lacks_served);
         for omitted in lasting {
             let mut violations = self.violations_without(&omitted)?;
@@ -280,6 +329,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         Ok(Vec::new())
     }
 
+    /// Records a conflict if the edit is invalid in one of `views`. That refuses nothing; see
+    /// `RolloutFindings::conflicts`.
     fn note_conflicts(
         &mut self,
         path: &NamespacePath,
@@ -320,6 +371,10 @@ impl<V: Snapshot> Relations<'_, '_, V> {
     }
 
     /// Names the changes that make the view without `omitted` invalid, by their presence or by their absence.
+    ///
+    /// It tries sets of `suspects`, smallest first, putting back those that are omitted and omitting the others. The
+    /// first set that makes the view valid is named. The result only explains violations that were found already, and
+    /// may be empty.
     fn blame<'u>(
         &mut self,
         omitted: &[&WithheldChange],
@@ -355,6 +410,9 @@ impl<V: Snapshot> Relations<'_, '_, V> {
     }
 
     /// Returns the violations that the edit takes over from an unsettled value, and would bring to the last good view.
+    ///
+    /// For example, a failed change has a value that a later schema forbids, and the edit repeats that value. This adds
+    /// nothing to the published view, which has the violation already, but applications do not have it yet.
     fn kept_violations(&mut self) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         if self.beyond_last_good.is_empty() {
             return Ok(Vec::new());
@@ -365,6 +423,12 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         self.keep_new(alone, &[], &[last_good])
     }
 
+    /// Returns the violations that the edit adds to the view without `omitted`.
+    ///
+    /// A violation of the edited view is left out in two cases. First, the same view has it before the edit. Second, if
+    /// `beyond_last_good` is set, both of these baselines have it: the last good view, and the `delivered` view, which
+    /// keeps the temporary values that applications have. The second case lets an edit return to values that
+    /// applications already run with, even if those violate a schema that was bound later.
     fn violations_without(&mut self, omitted: &[&WithheldChange]) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         let added = self.compare(omitted, omitted)?;
         if added.is_empty() || self.beyond_last_good.is_empty() {
@@ -394,7 +458,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         for baseline in baselines {
             new.extend(self.compare(baseline, omitted)?);
         }
-        // Lists that were cut short cannot be compared.
+        // A truncated list may lack a violation that the other has, so report all that are new to a baseline.
         if found.len().max(new.len()) > MAX_VIOLATIONS {
             return Ok(Vec::from_iter(new));
         }

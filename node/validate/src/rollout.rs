@@ -1,5 +1,10 @@
 //! Validates the views that a rollout would serve. Each change was valid with all those before it, but a view may lack
 //! some of them.
+//!
+//! For example, one change adds `cert`, and a later one turns on `tls`, which the schema allows only with `cert`. If
+//! the first has failed, starting the second would serve `tls` alone. The leader therefore attaches a `Batch` to each
+//! command that starts or withdraws changes: the log indexes of those that it found valid together. `relations.rs`
+//! defines the terms, and checks a change when it is published.
 
 use std::collections::BTreeSet;
 
@@ -58,7 +63,10 @@ impl Validator {
         }
     }
 
-    /// If a temporary change hides others in the bake, returns the changes that are valid without those; none if they are not.
+    /// Checks the baking changes without those whose values a temporary change hides from readers.
+    ///
+    /// Returns the changes that may keep running, which are none if their view is invalid. `None` if there is nothing
+    /// to check.
     pub(super) fn validate_end_of_bake<V: RolloutSnapshot>(
         &self,
         view: &V,
@@ -69,7 +77,8 @@ impl Validator {
         };
         let is_baking = rollout.attempt.as_ref().is_some_and(|attempt| attempt.stage.is_none());
         let hidden = rollout.hidden(path);
-        // An activation is always valid by itself.
+        // If no served change remains, readers get only the last good view and the activations, which were validated in
+        // that view.
         if !is_baking || hidden.is_empty() || rollout.after_aborting(&hidden).served().is_empty() {
             return Ok(None);
         }
@@ -136,8 +145,11 @@ impl Validator {
         Err(Rejection::RolloutRefused { detail })?
     }
 
-    /// Describes a violation that a `batch` with a failed change would bring back, as under a schema that was bound since.
-    /// Rejects the retry of a handover that would no longer be one.
+    /// Describes a violation that retrying a failed change in `batch` would add, for example under a schema that was
+    /// bound after it failed.
+    ///
+    /// It also rejects the retry of a Consul folder's handover that would no longer be complete (see
+    /// `confman_core::folder_owner`).
     fn check_retry<V: Snapshot>(
         &self,
         state: &V,
@@ -243,6 +255,8 @@ impl Validator {
                 &temporary.iter().map(|unsettled| &unsettled.change).collect::<Vec<_>>(),
             )?;
 
+            // Check each view as it is now, and after each set of changes has ended. The first view is the last good
+            // one, with which the others are compared.
             let next_views = next.views();
             for ended in std::iter::once(Vec::new()).chain(deciding.combinations(&may_end)) {
                 let ended_changes: Vec<_> = ended.iter().map(|unsettled| &unsettled.change).collect();
@@ -269,6 +283,8 @@ impl Validator {
         Ok(None)
     }
 
+    /// Like `find_invalid_view`, for older cluster versions and for a batch of only undos. It compares the values of
+    /// the readers outside and inside the current stage, with and without `batch`.
     fn legacy_find_invalid_view<V: RolloutSnapshot>(
         &self,
         view: &V,

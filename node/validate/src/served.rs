@@ -1,5 +1,10 @@
 //! Evaluates schemas in the views that unsettled changes can lead to. The core lists those
 //! views and resolves their keys (`docs/adr/0043-unsettled-changes.md`).
+//!
+//! A change is unsettled while it is temporary, or a rollout has not finished with it. A `View` names the namespaces
+//! that contribute values (`providers`) and the unsettled changes to leave out (`omitted`), such as a kill switch that
+//! will expire. This module builds the JSON document of such a view, and compares the violations of two of them.
+//! `relations.rs` and `rollout.rs` decide which views to compare.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -99,6 +104,7 @@ pub(super) struct Comparison<'c> {
     pub(super) keys: &'c [&'c ConfigKey],
 }
 
+/// Builds and compares the views of one validation, and caches what they have in common.
 pub(super) struct ServedViews<'a, V> {
     validator: &'a Validator,
     state: &'a V,
@@ -143,6 +149,7 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
         for entry in rollout.entries() {
             keys.extend(entry.keys().chain(entry.bases.keys()).cloned());
         }
+        // A rollout's entry may not list a key that a temporary value hides, so look for it in the layers of such keys.
         let covered: BTreeSet<_> = temporary.iter().flat_map(|unsettled| unsettled.change.keys()).collect();
         for key in covered {
             for provider in providers {

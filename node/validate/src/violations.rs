@@ -1,4 +1,9 @@
 //! Finds the schema violations that a change adds to the effective views of its namespace and descendants.
+//!
+//! Violations that a view has already do not refuse a change. While other changes are *unsettled* (temporary, or not
+//! through their rollout), applications can get views other than the published one. `relations.rs` checks those for
+//! schemas that relate several keys. For a schema that judges each key alone (`is_property_only`), it is enough to
+//! compare each new value with the last good one, which lies beneath the unsettled changes.
 
 use std::collections::BTreeMap;
 
@@ -67,6 +72,7 @@ pub(super) struct ViolationFinder<'a, V> {
     findings: RolloutFindings,
 }
 
+/// The edit as `relations.rs` needs it, to apply it to views other than the published one.
 struct Publication<'a> {
     /// The view of the edited namespace.
     source: &'a ViewEffect,
@@ -178,6 +184,11 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             && written.any(|key| confman_core::json::pointer_token(key.key().as_str()) == key_pointer)
     }
 
+    /// Returns the violations that the edit adds to one namespace's view. It takes the first of four ways that applies.
+    ///
+    /// These are: the result of `relations.rs`, a comparison with the last good values, a comparison of only the
+    /// changed keys, and one of the whole view. Rules about the change itself, such as that of an immutable key, always
+    /// compare with the published values (`transition_violations`).
     fn validate_view(
         &mut self,
         view: &'a ViewEffect,

@@ -151,8 +151,12 @@ impl Backend {
     }
 }
 
-/// Returns whether a command should use direct mode. `--url` with a credential is also valid for commands that go
-/// through Kubernetes, so a target that has a Kubernetes object keeps using Kubernetes.
+/// Returns whether a command should use direct mode.
+///
+/// `--no-kubernetes` always selects it. Otherwise it needs `--url`, a token or API key, and no Kubernetes option such
+/// as `-n`. These are also valid for commands that go through Kubernetes, so the target decides. An absolute path to
+/// import or export is direct, as is everything without a kubeconfig. A target in the form of an object's name, such as
+/// `payments/rate-limit`, uses Kubernetes. For any other, this asks the API server whether it has matching objects.
 pub(crate) async fn is_direct_mode(options: &Options, target: Target<'_>) -> bool {
     if options.no_kubernetes {
         return true;

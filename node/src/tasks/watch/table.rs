@@ -1,5 +1,10 @@
 //! The in-memory subscription table: watchers grouped by scope, and a bounded buffer of recent changes. A change wakes
 //! only the groups that it affects.
+//!
+//! A *watcher* gets each change in its scope. Its group keeps only the positions of those changes, and the changes
+//! themselves are in one buffer for all groups. If either has dropped what a watcher needs, it is `Lagged` and reads
+//! from the store. A *listener* gets no changes: it is only woken when its namespace or an ancestor changes, and then
+//! reads the state again.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

@@ -123,7 +123,8 @@ impl Outbox {
                 pending.latest = view.audit_head()?.time;
                 let horizon = LONGEST_RETRY_DELAY.end_from(pending.latest.max(crate::time::now()));
                 view.visit_deliveries(|mut delivery| {
-                    // Only a reset of the log's time leaves these in the future.
+                    // A first attempt is due at once, and no retry is scheduled beyond the horizon. Such a delivery
+                    // lies in the future only if the log's time was set back (`reset-time`), so make it due.
                     if delivery.attempts == 0 || delivery.next_attempt_at > horizon {
                         delivery.next_attempt_at = delivery.next_attempt_at.min(pending.latest);
                     }

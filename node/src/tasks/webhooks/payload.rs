@@ -105,6 +105,9 @@ impl EventDetails {
         let value_digest = change.and_then(|change| change.new_digest);
         let digest = workflow.map(|workflow| workflow.digest).or(value_digest);
 
+        // The event's comment becomes the `cause` only if Confman wrote it, since a body never has a user's comment.
+        // That is the case for what the operator or the leader does by itself, and for the start of an activation's
+        // comment.
         let terms = workflow.map(|workflow| workflow.terms).unwrap_or_default();
         let is_by_leader = terms.expires_after.is_some() && audit_event.actor.principal == Principal::nodes();
         let is_activation = terms.standby.is_some() && event == WebhookEvent::Published;
@@ -119,6 +122,8 @@ impl EventDetails {
         let actor = last_approval.map_or(&audit_event.actor.principal, |approval| &approval.principal);
 
         let detail = audit_event.detail();
+        // `RolloutWaiting` is never stored. Its delivery is stored as `Submitted`, and is recognised by its audit
+        // event.
         let is_waiting = event == WebhookEvent::Submitted && detail.kind == AuditKind::RolloutMoved;
 
         Self {

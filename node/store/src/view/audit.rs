@@ -1,4 +1,8 @@
 //! Reads pages of the audit log, for the whole cluster or for a namespace subtree.
+//!
+//! For `/`, a scan reads the events themselves. For another path it reads the subtree index, where a row names one
+//! event or a *run*: consecutive events of one log entry, by which an ancestor changed inherited values. A run's key
+//! has its first sequence number, and its value the last.
 
 use std::ops::{Bound, RangeBounds as _};
 
@@ -121,7 +125,8 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    /// Returns whether `filter` accepts the event of any undo beneath a temporary value. It reads no other events.
+    /// Returns whether `filter` accepts any event that undid a version while a temporary value covered it
+    /// (`change.undoes`). It reads no other events.
     pub fn has_undo_beneath(&self, filter: impl Fn(&AuditEvent) -> bool) -> Result<bool, ReadError> {
         let prefix = [keys::UNDOS_BENEATH_PREFIX];
         for row_key in self.0.list_row_keys(Family::Audit, &prefix, usize::MAX)? {

@@ -1,4 +1,7 @@
 //! Reads a namespace's effective view by merging its keys with inherited ones. Loads only the values on the page.
+//!
+//! *Held* keys are those that the view shows in an earlier state, as when a rollout withholds a change
+//! (`with_held_values`). Such a key may have been deleted since, and so have no live row, or may not have existed yet.
 
 use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, resolve_key};
 use confman_core::entry::Version;
@@ -22,6 +25,7 @@ struct OwnKeys<'v, 'r> {
 }
 
 impl OwnKeys<'_, '_> {
+    /// Merges the live rows with the held keys, in key order. Skips a held key that had no value in its earlier state.
     fn next_own_key(&mut self) -> Result<Option<OwnKey>, ReadError> {
         loop {
             let stored = match self.rows.key() {
@@ -32,6 +36,7 @@ impl OwnKeys<'_, '_> {
             let held = self
                 .held
                 .pop_if(|held| stored.as_ref().is_none_or(|stored| *held <= *stored));
+            // Stay on the row if a held key sorts before it.
             if stored.is_some() && (held.is_none() || held == stored) {
                 self.rows.next();
             }

@@ -49,6 +49,8 @@ fn inline_value(row: &[u8]) -> Option<&[u8]> {
     bytes_field(bytes_field(version, 4)?, 2)
 }
 
+/// Borrows the length-delimited field `number` of a protobuf `message`. Returns `None` if it is absent, or follows a
+/// field with a tag of several bytes or a fixed-width type.
 fn bytes_field(mut message: &[u8], number: u8) -> Option<&[u8]> {
     const VARINT: u8 = 0;
     const LENGTH_DELIMITED: u8 = 2;

@@ -2,6 +2,10 @@
 //!
 //! The root may have thousands of them. Each key's answer is therefore remembered as a count of the schemas that mark
 //! it, and a changed binding only adds to these counts or subtracts from them.
+//!
+//! A schema *marks* a key by declaring it encrypted or sensitive, and a *binding* is one namespace's use of a schema.
+//! If the schema of `/shop/eu` marks `password`, the value that it inherits from `/shop` is a secret in `/shop` too. An
+//! *answer* is the remembered result for one key.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -198,7 +202,8 @@ impl State {
             return;
         }
 
-        // Without any marks, answers were given without being remembered.
+        // While there were no marks, `key_rules` answered without remembering the key. The loop cannot tell whether
+        // such an answer has changed, so assume that one has.
         let mut has_changed = was_empty;
         for (key, tally) in &mut self.answers {
             let before = tally.to_rules();

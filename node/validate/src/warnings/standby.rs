@@ -1,4 +1,9 @@
 //! Advisory warnings about a change after which a standby change cannot be activated, or no longer reaches a namespace.
+//!
+//! Such a change *disarms* the standby change, which the code also calls a *switch*. For example, a kill switch was
+//! approved to take `rate-limit` from 1000 to 10. Publishing 2000 replaces the value that its reviewers saw (its
+//! *base*), so it must be submitted again. A new override of `rate-limit` in a descendant leaves it usable, but keeps
+//! it from that descendant.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -67,6 +72,8 @@ pub(super) fn may_disarm<V: Snapshot>(
     key: &ConfigKey,
     value: Option<&ConfigValue>,
 ) -> Result<bool, V::Error> {
+    // A standby change in `path` itself can always be affected. An ancestor's is affected only by a new override: a key
+    // that `path` does not have yet, or a setting inside an object or file.
     let has_settings = value.is_some_and(|value| spring_may_merge(key, value));
     for owner in iter_ancestry(view.namespaces(), path) {
         if !view.standby_ids(&owner.path)?.is_empty()
@@ -370,6 +377,8 @@ fn find_replaced_inheritance<'s, V: Snapshot>(
     let bases = standby.temporary.iter().flat_map(|state| &state.bases);
     for (change, base) in standby.changes().zip(bases) {
         let key = change.key;
+        // A deletion reveals the inherited value. An object or file for a key without an own value may repeat parts of
+        // it.
         let rests_on_inherited = change
             .value
             .is_none_or(|value| base.is_none() && spring_may_merge(key, value));

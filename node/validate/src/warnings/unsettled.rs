@@ -1,4 +1,8 @@
 //! Advisory warnings about what a change does to the temporary values of its keys, and to those in a rollout.
+//!
+//! Both kinds of values are called *unsettled*; `baseline.rs` defines a key's stack and layers. For example, a request
+//! that copies a file while a temporary fix is in it would make that fix permanent, and a request from an old manifest
+//! would discard a change that is still in its canary.
 
 use std::collections::BTreeSet;
 
@@ -157,6 +161,8 @@ fn unfinished_warnings<V: Snapshot>(
     stack: &Stack,
 ) -> Result<Vec<Warning>, V::Error> {
     let is_permanent = request.terms.expires_after.is_none() && request.terms.standby.is_none();
+    // Only a permanent request discards anything, and only a change that is neither temporary nor failed (`is_passing`)
+    // was meant to stay.
     if !is_permanent || stack.changes().all(|unsettled| unsettled.is_passing()) {
         return Ok(Vec::new());
     }

@@ -144,6 +144,8 @@ fn looks_like_json(text: &str) -> bool {
     let Some(inside) = text.strip_prefix('[') else {
         return text.starts_with('{');
     };
+    // Text that starts with `[` may also be an INI or TOML file, whose first line is a section such as `[server]`, or a
+    // message such as `[WARN] disk full`.
     let header = text
         .split_once('\n')
         .and_then(|(first, _)| first.split(['#', ';']).next());
