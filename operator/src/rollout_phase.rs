@@ -1,5 +1,10 @@
 //! Derives the phases of a `ConfigNamespace`'s rollouts and of its `spec.watch` (health monitoring after a publish)
 //! from the object's status. Used by planners, conditions and metrics.
+//!
+//! The status fields have similar names. `rollout` and `watch` are the accepted copies of `spec.rollout` and
+//! `spec.watch`. `watchProgress` is the progress of both, so a `watch: &WatchProgress` here may describe a rollout.
+//! `watchProgress.rollout` is the operator's record of the nodes' ledger. `rollouts` has an entry for each projection
+//! that is rolled out, and decides the phase only until the ledger has taken those rollouts over.
 
 mod legacy;
 mod workloads;

@@ -7,6 +7,12 @@
 //!
 //! Progress is stored before it is acted on, and every other write is idempotent, so the operator may stop between any
 //! two writes. [`plan`] is a pure function of the [`model`]; [`observe`], [`execute`] and [`status`] do the I/O.
+//!
+//! A `ConfigNamespace` has three kinds of settings for this. `spec.rollout` stages a change over pods, HTTP readers or
+//! descendants. The `rollout` of a projection gives each stage a `ConfigMap` of its own. `spec.watch` has no stages,
+//! and only monitors. `status.rollout`, `status.projections` and `status.watch` are the accepted copies of these
+//! settings, not progress. The progress of all three kinds is in `status.watchProgress`, despite its name, and
+//! `status.rollouts` has one entry for each projection that is rolled out.
 
 mod execute;
 mod legacy;
@@ -116,6 +122,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting
     else {
         return Ok(IDLE_POLL_INTERVAL);
     };
+    // The spec may be refused or await approval, so the settings that were last accepted replace it from here on.
     let status = object.status.take().unwrap_or_default();
     let progress = RolloutProgress::from_status(&status);
     (object.spec.projections, object.spec.watch) = (status.projections, status.watch);
@@ -269,6 +276,7 @@ async fn advance(
         legacy::downgrade(&observed, &mut actions.steps);
     }
 
+    // With nothing to write or to wait for, the rollout may rest: `resting` then checks its inputs without a reconcile.
     let is_settled = covers_all && !has_older_nodes && actions.requeue.is_none() && actions.steps.is_empty();
     let statuses = (planned.progress, planned.mirrors);
     let has_moved = execute::execute(owner, &observed.stored_progress, statuses, actions.steps, progress).await?;

@@ -1,4 +1,8 @@
 //! Pauses the leader's work while the renewal of its lease is overdue.
+//!
+//! The *tenure* is the time until which this replica is sure to hold the leader election Lease. Each renewal in `lease`
+//! moves that deadline. If the API server is unreachable or the process stalls, the deadline passes before another
+//! replica can take over, and the work stops being polled until a renewal succeeds.
 
 use std::future::{pending, poll_fn};
 use std::task::Poll;

@@ -1,8 +1,12 @@
 //! Releases the copies of `ConfigMap`s that are projected no longer, as `config_map::release` plans it.
 //!
-//! Only pods with a canary's untested values are evicted, since nothing monitors them. The ledger is left alone, so a recreated
-//! `ConfigNamespace` continues with a new canary. A workload's only serving pod keeps its values until another serves, since
-//! the shared ones may be why none does.
+//! Canary pods, and the pods of a deploy's new template, refer to a copy of a `ConfigMap` instead of the original. If
+//! the `ConfigNamespace` is deleted or drops the projection, no controller writes that copy any more. To *release* it
+//! is to keep it equal to its original while pods use it, and then to delete it.
+//!
+//! Only pods with a canary's untested values are evicted, since nothing monitors them. The ledger is left alone, so a
+//! recreated `ConfigNamespace` continues with a new canary. A workload's only serving pod keeps its values until
+//! another pod serves, since the original's values may be the reason why the others are down.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -77,7 +81,8 @@ impl AbandonedCopies {
         });
     }
 
-    /// Pods can keep a copy for longer than an operator runs. Only pod admission gives them one, which needs a label.
+    /// Queues every Kubernetes namespace that may have copies from before this process started. Only pod admission
+    /// gives a pod a copy, and that needs the namespace label `confman.io/canary`.
     async fn survey(&mut self, context: &Context) {
         let labelled = ListParams::default().labels(CANARY_LABEL);
         let found = if let Some(namespace) = &context.watched {

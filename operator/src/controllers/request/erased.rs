@@ -1,5 +1,8 @@
 //! Deletes a `PublishRequest` that the operator made for a `ConfigSet` once the nodes have erased a part of it. Its spec
 //! and reviews are stamped, so they cannot be rewritten like the rest of its status.
+//!
+//! An *erasure* removes a value, a reason or a comment from the nodes' history, such as a password that was published
+//! by mistake. The Kubernetes object would still hold that text, so the whole object has to go.
 
 use confman_api::internal::{PublishRequestView, RequestState};
 use confman_crds::{ConfigSet, PublishRequest, PublishRequestStatus};

@@ -65,7 +65,8 @@ pub(crate) enum ReviewAction {
     /// Send an approval, rejection, publish or undo to the cluster.
     Review(Review, Box<ReviewRequest>),
     Withdraw(Review, Box<WithdrawRequest>),
-    /// Send nothing, and only report this rejection: the review was rejected before, or has no valid stamp.
+    /// Send nothing, and only report this refusal: the nodes have refused the review before, or it has no valid stamp.
+    /// This is not a reviewer's decision to reject the request.
     Rejected(RefusedReview),
 }
 
@@ -106,7 +107,8 @@ impl RelayResult {
         reasons.any(|reason| reason.can_clear_unseen())
     }
 
-    /// Describes the unsettled change for which the nodes have refused the submission, or a review of the open request.
+    /// Returns the cause if the nodes have refused the submission, or a review of the open request, because a change
+    /// that has not finished its rollout is in the way.
     pub(super) fn obstacle(&self) -> Option<Cause> {
         let message = match &self.request {
             None => {

@@ -1,5 +1,10 @@
 //! The plan step: compares a `PublishRequest` with the cluster's view, and decides what to submit or relay. Who may
 //! request or approve is decided by the nodes, not here.
+//!
+//! The *view* is the request as the nodes have recorded it. People write their reviews into `status.reviews`, and to
+//! *relay* one is to send it to the nodes. A review that the nodes do not accept, such as an approval by the requester,
+//! is *refused* and listed in `status.refusedReviews`. `ReviewAction::Rejected` and `is_rejection_of` are about such
+//! refusals. They have nothing to do with `Decision::Reject`, with which a reviewer turns the request down.
 
 use confman_api::internal::{
     Decision, PublishRequestView, ReviewRequest, ReviewSource, StepKind, SubmitRequest, WithdrawCause, WithdrawRequest,
@@ -15,6 +20,10 @@ use crate::node_client::result_cache::{is_stamped_after, review_cache_key, sort_
 use crate::reason::{Cause, Reason};
 use crate::runtime::conditions;
 
+/// Submits a request that the nodes lack, and relays the reviews of one that they have.
+///
+/// `spec.path` is immutable, but a `ConfigNamespace` can be deleted and recreated with another path. An open request
+/// would then still publish to the old path, which its `namespaceRef` no longer names, so it is closed instead.
 pub(super) fn plan(observed: &Observed) -> Plan {
     if observed.object.meta().deletion_timestamp.is_some() {
         return Plan::Deleting;
@@ -30,7 +39,12 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     }
 }
 
-/// Keeps back the reviews that would prune a key too early. A rejection or withdrawal never waits.
+/// Relays `actions`, but keeps back the `Approve` and `Publish` reviews while the request would delete a key that
+/// readers still need. Other reviews never wait.
+///
+/// For example, a commit moves a key from a child's `ConfigSet` to its parent's. If the child's set pruned (deleted)
+/// the key before the parent's set had published it, applications would lack the key in between. The reviews stay in
+/// the object, so a later reconcile can relay them.
 fn plan_relay(observed: &Observed, mut actions: Vec<ReviewAction>) -> Plan {
     let may_publish = |action: &ReviewAction| matches!(action.decision(), Some(Decision::Approve | Decision::Publish));
     if observed.premature_deletes.is_empty() || !actions.iter().any(may_publish) {
@@ -45,7 +59,12 @@ fn plan_relay(observed: &Observed, mut actions: Vec<ReviewAction>) -> Plan {
     Plan::Wait(Reason::WaitingForKeys.with(format!("it prunes keys that a ConfigSet has yet to publish: {keys}")))
 }
 
-/// A deletion is meant for what existed when it was made, so it is not retried until someone creates its key.
+/// Returns the stored cause if the nodes have refused to delete a key that the namespace does not have, or only
+/// inherits.
+///
+/// Such a request is never submitted again. If someone created the key later, a retry would delete a value that the
+/// requester never saw. The `Stalled` condition is the record of the refusal, so `plan` asks this first, before an
+/// outage can replace that condition.
 fn refused_deletion(observed: &Observed) -> Option<Cause> {
     let stalled = conditions::find(&observed.object.status.as_ref()?.conditions, "Stalled", "True")?;
     let cause = Cause::from_code(&stalled.reason, &stalled.message);
@@ -81,6 +100,10 @@ fn plan_submission(observed: &Observed) -> Plan {
     }
 }
 
+/// Returns an action for each review that the nodes have not recorded: send it, or repeat its earlier refusal.
+///
+/// A refused review is normally sent again once its cached result has expired, since the reviewer may have been given
+/// the missing role by then.
 fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAction> {
     let Some(status) = &observed.object.status else {
         return Vec::new();
@@ -99,10 +122,10 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
                 (Some(CommandResult::Refused(reason, message)), _) => {
                     ReviewAction::Rejected(to_refused_review(review, reason, message))
                 }
-                // The request is closed, so keep the original rejection. Resending would only replace it with a less
+                // The request is closed, so keep the original refusal. Resending would only replace it with a less
                 // useful "too late".
                 (_, Some(reported)) if view.state.is_final() => ReviewAction::Rejected(reported.clone()),
-                // Do not resend a review that a freeze rejected: after the freeze it would publish at a time that
+                // Do not resend a review that was refused during a freeze: afterwards it would publish at a time that
                 // nobody chose.
                 (_, Some(reported)) if reported.reason == Reason::Frozen => ReviewAction::Rejected(reported.clone()),
                 (Some(CommandResult::Accepted(())) | None, _) => review_action(observed, review),
@@ -125,8 +148,8 @@ fn is_known_repetition(observed: &Observed, view: &PublishRequestView, review: &
         && (view.approvers.contains(&reviewer) || by_machines.any(|step| step.actor == reviewer))
 }
 
-/// Whether `refused` records the rejection of `review`. A rejected undo, or a rejection because of a freeze, matches
-/// only the review with the same timestamp, so that the reviewer can try again.
+/// Whether `refused` records the refusal of `review`. A refused undo, or a refusal because of a freeze, matches only
+/// the review with the same timestamp, so that the reviewer can try again.
 fn is_rejection_of(refused: &RefusedReview, review: &Review) -> bool {
     let is_undo = matches!(translate::parse_decision(&review.decision), Ok(Decision::Undo));
     let is_same_stamp = refused.reviewed_at.as_ref() == review.stamp.as_ref().map(|stamp| &stamp.time);
@@ -148,10 +171,13 @@ fn is_recorded(view: &PublishRequestView, review: &Review) -> bool {
     let reviewer = Principal::from_kubernetes_username(&review.reviewer);
     let mut steps = view.steps.iter().rev();
     let last = steps.find(|step| step.kind == kind && step.actor == reviewer);
-    // Whether a repeated approval counts is for the nodes to say.
+    // In an open request, a review that was stamped after the recorded step is a new one. It is relayed, and the nodes
+    // decide whether it counts.
     last.is_some_and(|last| view.state.is_final() || !is_stamped_after(review, last.at))
 }
 
+/// Builds the command that relays `review`, or refuses the review here if its stamp is missing, malformed or someone
+/// else's.
 fn review_action(observed: &Observed, review: &Review) -> ReviewAction {
     let reject =
         |reason: Reason, message: &str| ReviewAction::Rejected(to_refused_review(review, &reason.to_string(), message));

@@ -2,6 +2,12 @@
 //!
 //! The nodes hold its ledger, so that they all serve alike and publishers can move it without the operator. The planner
 //! supplies what they cannot know: which pods to choose, and whether those stay healthy.
+//!
+//! One run of the planner is a `Pass`. It plans the `ConfigMap` writes, describes each workload as a `Member`, copies
+//! the ledger's state, restarts and monitors pods, and then proposes moves of the ledger. An *attempt* is one run of
+//! some changes through the stages and the bake. Changes can leave it early in two ways: *blamed* ones have failed,
+//! while *requeued* ones are taken from the pods and start again later. An *ordinary* change is neither urgent nor an
+//! activation.
 
 mod assessment;
 mod baseline;
@@ -59,10 +65,15 @@ pub(super) struct Planned {
 /// A move of the ledger, other than passing a stage.
 #[derive(Clone, Copy)]
 enum Move {
+    /// Mark the changes that caused a failure as failed.
     Blame,
+    /// Begin the first stage for queued changes.
     Start,
+    /// Queue the failed changes again, as the annotation `confman.io/retry-rollout` asks.
     Retry,
+    /// End the bake early, so that a queued change can reach the failing pods of a new template.
     Finish,
+    /// Requeue the running changes, so that they start again together with a newer one.
     MakeWay,
 }
 
@@ -232,6 +243,11 @@ impl Pass<'_> {
         self.own.outage.take_if(|_| !observed.state.can_start);
     }
 
+    /// Chooses the most pressing move: record a failure, start an activation or urgent change, retry, start ordinary
+    /// changes, or else clear the way for a queued change.
+    ///
+    /// `may_start` restrains only ordinary changes. `is_unwritable` says that a `ConfigMap` or a copy cannot be
+    /// written.
     fn next_move(&mut self, may_start: bool, is_unwritable: bool) -> Option<Move> {
         let observed = self.observed;
         let retry = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION);

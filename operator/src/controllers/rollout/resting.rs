@@ -3,6 +3,10 @@
 //!
 //! Pods are not listed: one that comes, goes or stops being ready changes the status of its workload, and so its resource
 //! version. `ConfigMap`s and the `ConfigNamespace` have watches.
+//!
+//! A rollout is *settled* when its last reconcile had nothing to write or to wait for. Its `Rest` keeps the resource
+//! versions of the objects that this reconcile read. A periodic *survey* reads those versions again, asks the nodes
+//! whether the ledger has moved, and triggers a reconcile only if something differs.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -59,7 +63,8 @@ impl Versions {
         self.0.lock().insert((source, name.to_owned()), version);
     }
 
-    /// Whether every change to the workloads of `progress` shows in these versions. Reads over HTTP would not.
+    /// Whether every change to the workloads of `progress` would show in these versions. That needs each of them to
+    /// exist and to use `ConfigMap`s, since a read over HTTP changes no Kubernetes object.
     pub(super) fn cover(&self, progress: &WatchProgress) -> bool {
         let versions = self.0.lock();
         versions.keys().any(|(source, _)| *source == Source::Namespace)

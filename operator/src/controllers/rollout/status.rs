@@ -1,4 +1,8 @@
 //! Reads and stores the fields of a `ConfigNamespace`'s status that the rollout controller owns.
+//!
+//! These are `status.watchProgress`, which has the progress of the nodes' ledger for rollouts and the watch alike, and
+//! `status.rollouts`, with one entry for each projection that is rolled out. The legacy planner keeps its whole state
+//! in them. `watchProgress.rollout` exists only if the ledger is in use.
 
 pub(super) mod events;
 

@@ -1,9 +1,18 @@
 //! What an adopted `ConfigMap` remembers of its deploys, and how each deploy changes its content (docs/adr/0047).
 //!
-//! The content is always the published values with the unrecorded deploys merged in. A deploy is merged into the permanent
-//! values, and wins there. Temporary values and later changes win over it.
+//! A *deploy* is an update of the `ConfigMap` by Helm, Argo CD, Flux or kubectl. Its *manifest* is the files that the
+//! deployer sent, and its *edit* is what it changes. The *content* is the files that the `ConfigMap` has now. These can
+//! differ from the manifest by changes made through Confman: *permanent* ones, such as a hotfix, and *temporary* ones,
+//! which expire.
 //!
-//! Its fields are private, and each change of them is an [`Event`].
+//! A deploy is *pending* while it is kept out of the content, as for its canary. It is *staged* once it may have been
+//! published for the nodes' rollout, and *unrecorded* if the content has it but the nodes do not. A *trial* is a staged
+//! deploy of a file that also has a temporary value, so that the stages test both together.
+//!
+//! The content is always the published values with the unrecorded deploys merged in. A deploy is merged into the
+//! permanent values, and wins a conflict there. Temporary values and later changes win over it.
+//!
+//! The fields of `Deploys` are private, and each change of them is an [`Event`].
 
 pub(crate) mod baseline;
 pub(crate) mod edits;
@@ -452,7 +461,8 @@ impl Deploys {
         edit
     }
 
-    /// Builds the request that publishes `deploy`, ahead of its canary. `temporary` has the published files that are.
+    /// Builds the request that publishes `deploy`, ahead of its canary. `temporary` has the published files that are
+    /// temporary values.
     pub fn to_request(
         &mut self,
         deploy: &Deploy,
@@ -485,7 +495,8 @@ impl Deploys {
         deployed
     }
 
-    /// Whether an earlier deploy must be recorded before `deploy` can be staged. That cannot happen in the `temporary` files.
+    /// Whether an unrecorded deploy has changed a file of `deploy`, and must be recorded before that can be staged.
+    /// Files in `temporary` do not count, since nothing can be recorded in them yet.
     pub fn awaits_record(&self, deploy: &Deploy, temporary: &Content) -> bool {
         let mut keys = self.unrecorded.iter().flat_map(|found| found.edit.keys());
         keys.any(|key| deploy.edit.contains_key(key) && !temporary.contains_key(key))

@@ -1,4 +1,9 @@
 //! Tells the pod templates that are new with a deploy from those that ran before it.
+//!
+//! One `helm upgrade` can change a file together with an image, and neither may work without the other. While the edit
+//! is pending, the deploy therefore remembers the pod templates from before it. Pods of those keep the old content, and
+//! pods of any other template get a copy with the edit. A *revision* here is the template hash in a pod's labels, such
+//! as `pod-template-hash`.
 
 use kube::ResourceExt as _;
 use kube::api::{DynamicObject, ObjectMeta};
@@ -25,7 +30,8 @@ pub fn reaches_pod(deploy: &Deploy, pod: &ObjectMeta, owner: Option<&DynamicObje
     if let Some(origin) = find_earlier_owner(deploy, pod) {
         return owner.is_some_and(|owner| has_new_template(deploy, origin, owner));
     }
-    // An undone edit still reaches a new workload, but no hook.
+    // An undone edit still reaches the pods of a new workload, but no pod without a template hash, such as that of a
+    // Helm hook.
     !matches!(deploy.phase, Phase::Undone(_)) || Origin::of(pod).is_some_and(|origin| origin.revision.is_some())
 }
 
@@ -126,7 +132,8 @@ impl<'a> Users<'a> {
         })
     }
 
-    /// Returns the templates from before `deploy`, with the present pods. A restart that has failed to count is part of them.
+    /// Returns the templates from before `deploy`, with the hashes of the present pods. If the deploy has failed, a
+    /// restart since then does not make a template new, and is taken into them.
     pub fn old_templates(&self, deploy: &Deploy) -> Templates {
         let mut templates = deploy.templates.clone();
         for workload in self.workloads.iter().filter(|_| deploy.has_failed) {

@@ -1,5 +1,10 @@
 //! Lets an undo or an urgent change overtake the unproven changes of a projection, and gives those their turn afterwards. A change that an
 //! ancestor's rollout releases late gets its turn in the same way.
+//!
+//! A change is *unproven* until it is part of the last good content, and *deferred* while it is left out of the content
+//! to wait for its turn. For example, change 10 is in its canary when the urgent change 12 is published. Change 10 is
+//! deferred, and 12 is rolled out alone. When 10 gets its turn, the last good revision goes back to 9, and
+//! `delivered_early` remembers that 12 has already passed.
 
 use confman_api::projection::Publication;
 use confman_crds::RolloutStatus;
@@ -22,6 +27,7 @@ fn is_unproven(status: &RolloutStatus, publication: &Publication) -> bool {
     is_new || status.deferred.contains(&index) || has_failed(status, publication)
 }
 
+/// Whether `publication` goes first: it is urgent or undoes a proven change, and is itself still to be delivered.
 fn overtakes(status: &RolloutStatus, all: &[Publication], publication: &Publication) -> bool {
     let is_its_change = |it: &Publication| !it.is_undo && it.request_id == publication.request_id;
     let undoes_good_change = publication.is_undo && !all.iter().any(|it| is_its_change(it) && is_unproven(status, it));
@@ -33,6 +39,10 @@ fn overtakes(status: &RolloutStatus, all: &[Publication], publication: &Publicat
 }
 
 /// Returns the log indexes of the changes that must wait, although they have not failed.
+///
+/// A change always waits while an ancestor's rollout withholds it. If another change overtakes, those that are already
+/// deferred or not in the content yet wait too, and those in the content are taken out unless it is baking or already
+/// has the overtaking change. If none overtakes, a deferred change waits until the running rollout ends.
 pub(super) fn changes_to_defer(status: &RolloutStatus, all: &[Publication]) -> Vec<i64> {
     let first = all.iter().find(|it| overtakes(status, all, it));
     let must_wait = |it: &&Publication| {

@@ -1,4 +1,8 @@
 //! Keeps the failed changes of a projection out of later rollouts, for as long as they stay published.
+//!
+//! A change that fails without being undone is still the live value, so the next content would carry it to the pods
+//! again. The nodes are therefore asked to render the content without it. Here, such a change is called *held*, which
+//! has nothing to do with a held `ConfigMap`. The annotation `confman.io/retry-rollout` puts it back into the content.
 
 use confman_api::projection::Publication;
 use confman_crds::{ConfigNamespace, FailedChange, ROLLOUT_RETRY_ANNOTATION, RolloutStatus};

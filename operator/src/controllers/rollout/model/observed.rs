@@ -1,4 +1,10 @@
 //! What the planner knows of the nodes' ledger and the `ConfigMap`s, and the questions that it asks about them.
+//!
+//! The *ledger* is the nodes' list of the changes that have not finished their rollout, each queued, running or failed.
+//! An *attempt* is one run of some of them through the stages and the bake. A *position* is an index into the stages,
+//! followed by two more: with two stages, 0 and 1 are the stages, 2 is the bake, and 3 (`unreached`) stands for the
+//! last good values. The *view* of a position is the values that its pods should get. A *publication* is the nodes'
+//! description of one publish, with details that the ledger lacks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -162,7 +168,8 @@ impl Observed<'_> {
     /// Whether canaries get copies, while the shared `ConfigMap`s keep the last good values.
     pub(crate) fn uses_copies(&self) -> bool {
         let stored = &self.stored_progress;
-        // An attempt keeps its way, since giving up the copies would hand an untested change to every pod.
+        // An attempt keeps the choice that it began with, since giving up the copies would hand an untested change to
+        // every pod.
         let is_chosen = match stored.rollout.as_ref().filter(|own| own.attempt > 0) {
             Some(own)
                 if self
@@ -305,6 +312,7 @@ impl Observed<'_> {
         is_hidden && self.is_beneath_baking_changes(change)
     }
 
+    /// Whether each key of `change` is also set by a later change that is in its bake.
     fn is_beneath_baking_changes(&self, change: &RolloutChangeView) -> bool {
         let baking = self
             .running()

@@ -1,4 +1,8 @@
 //! Judges one workload by those of its pods that have the running changes.
+//!
+//! `health` judges a whole workload, so this module hands it a reduced one. With one canary among ten pods, that is a
+//! workload of one replica. Two further checks can then fail it: many pods that lose readiness together
+//! (`find_outage`), and failures that add up over replaced pods (`symptoms`).
 
 use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};

@@ -1,5 +1,10 @@
 //! Records how a workload was doing before it got a change, so that the change is not blamed for an outage that began
 //! earlier, for a new image, or for what a change that was taken back has left behind.
+//!
+//! The *baseline* is `was_healthy`, `was_down`, `was_updating` and `template` in the workload's status, from which
+//! `health::find_other_cause` later decides on blame. It is refreshed while no pod has a running change, and kept once
+//! one does. Single pods that were already failing are *excluded* instead, so that the others can still test the
+//! change. A workload is *returning* while its pods are being replaced, usually to take a change from them.
 
 use confman_api::safeguards::DEFAULT_HEALTH_DEADLINE;
 use confman_crds::{DeliveryState, ReaderProgress};
@@ -62,7 +67,8 @@ fn forgive_crashes(member: &mut Member<'_>, until: Option<Timestamp>) {
     }
 }
 
-/// Whether the pods of `member` are on their way to other values, so that their health says nothing yet.
+/// Whether the pods of `member` are being replaced to get other values, or are about to be, so that their health is no
+/// baseline yet.
 pub(super) fn is_returning(member: &Member<'_>, own: &ReaderProgress, now: Timestamp) -> bool {
     // Right after an undo, the status is still that of the failed change, and the restart is yet to be planned.
     let is_on_its_way = if follows_undo(member, own, now) {
@@ -88,7 +94,8 @@ fn has_withdrawn_values(member: &Member<'_>) -> bool {
     pair.is_some_and(|(values, restart)| restart.values != values.all || restart.canary_values.is_some())
 }
 
-/// Whether a pod that has arrived at the last good values does not run on them, so that the restart cannot finish.
+/// Whether a pod that already has the last good values crashes or stays unready with them, so that the restart cannot
+/// finish.
 fn fails_on_last_good_values(member: &Member<'_>, own: &ReaderProgress, now: Timestamp) -> bool {
     let (Ok(workload), Some(values), Some(restart)) = (&member.workload, &member.values, &member.status.restart) else {
         return false;
@@ -102,7 +109,8 @@ fn fails_on_last_good_values(member: &Member<'_>, own: &ReaderProgress, now: Tim
             && !pod.is_in(&restart.evicting)
             && !pod.is_in(&restart.outdated)
     };
-    // A slow starter gets its full deadline while other pods serve, or on its way back to values that it has run on.
+    // A slow starter gets its full deadline while other pods serve, or if an undo is giving it values that it has run
+    // on before.
     let is_outage = health::is_down(workload) && !follows_undo(member, own, now);
     let is_late = |pod: &Pod| is_outage || now.duration_since(pod.changed_at) > deadline(member);
     let mut arrived = workload.active_pods().filter(has_arrived);

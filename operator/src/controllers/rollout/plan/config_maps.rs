@@ -1,4 +1,8 @@
 //! Gives each `ConfigMap` of a rollout the view of its stage, as the nodes render it.
+//!
+//! A stage's *view* is the last good values plus the running changes that have reached that stage. If canaries get
+//! copies of a `ConfigMap`, the `ConfigMap` itself has the view of the bake, and so keeps the last good values until
+//! then. Otherwise it has the view of the first stage that uses it.
 
 use std::time::Duration;
 
@@ -39,6 +43,10 @@ pub(super) struct StagedMap<'a> {
 }
 
 /// Plans the writes of `projection`, adds its `ConfigMap`s to `maps`, and returns its status.
+///
+/// Each `ConfigMap` is written with its view, with three exceptions. One that awaits adoption gets the last good
+/// values. A held one stays as it is. One whose files would change without a move of the ledger, as for a new format,
+/// is *deferred* until the earlier stages are healthy with theirs.
 pub(super) fn plan<'a>(
     observed: &Observed<'_>,
     facts: &Facts,

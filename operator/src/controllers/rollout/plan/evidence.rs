@@ -2,6 +2,11 @@
 //!
 //! [`track`] keeps the lasting records in the status, from a pod's spec, its reads or its containers' starts. [`decide`]
 //! turns them into the table in [`Member::evidence`]: at the start of a pass, and again once its restarts have changed them.
+//!
+//! There are two records. *Exposed* pods have started with the canary's values or, over HTTP, were chosen for them.
+//! *Spared* pods are certain to have had no running change, and can stay if it is taken back. A pod can be in neither
+//! list: if a container restarts while a shared `ConfigMap` has the change, the pod is no longer spared, even before it
+//! is known to be exposed.
 
 use confman_crds::{ReaderProgress, RestartStatus, SparedPods};
 use jiff::{SignedDuration, Timestamp};
@@ -132,6 +137,8 @@ pub(super) fn decide(observed: &Observed<'_>, own: &ReaderProgress, member: &mut
     member.evidence = table;
 }
 
+/// Decides whether `pod` has the running changes: first as a reader that gets them over HTTP while it runs, and
+/// otherwise by what it has started with.
 fn weigh(observed: &Observed<'_>, own: &ReaderProgress, member: &Member<'_>, pod: &Pod) -> Evidence {
     let has_fetched = pod.is_in(&own.fetched) || pod.state == PodState::Evicted;
     if member.live == Exposure::All || (member.live == Exposure::Selected && observed.is_selected(pod) && has_fetched) {

@@ -1,4 +1,9 @@
 //! Decides what a failed workload or check means for the changes: which of them fail, or whether none is to blame.
+//!
+//! A failure has one of three outcomes. If nothing else explains it, the *suspects*, which are the changes that it
+//! counts against, fail, and are undone if they allow that. If something else may be the cause, such as a new image,
+//! the changes are requeued without blame. They stay with their readers instead, and the rollout is reported as
+//! blocked, if the workload was down before, every reader has them already, or they are urgent.
 
 use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView};
 use confman_crds::DeliveryState;

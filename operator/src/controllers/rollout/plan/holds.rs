@@ -1,7 +1,9 @@
 //! Keeps a rollout away from the `ConfigMap`s that are held, or that await their first values.
 //!
-//! Every stage takes a held `ConfigMap` for what it has now, so no change seems to affect its pods. The change that gives
-//! the store that content therefore passes at once, and the hold ends with it as the last good values.
+//! After a restore from a backup, a `ConfigMap` can have newer content than the nodes know. It is then *held*: the
+//! operator does not overwrite it. The planner treats its present content as the view of every stage, so no change
+//! seems to affect its pods. The change that publishes this content again therefore passes at once, and the hold ends
+//! when that change has become part of the last good values.
 
 use confman_crds::StageStatus;
 use k8s_openapi::api::core::v1::ConfigMap;

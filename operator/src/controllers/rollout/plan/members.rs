@@ -1,4 +1,9 @@
 //! Describes each workload of a rollout: how it gets its values, and how many of its pods should have the running changes.
+//!
+//! A *member* is a workload that a stage or the watch lists, and a *group* is that stage or watch. A member that polls
+//! or watches over HTTP gets changes while it runs, which `live` describes. One that reads `ConfigMap`s, or reads only
+//! at start-up, must be restarted, which `values` describes. Its *exposure* says whether none, some or all of its pods
+//! should have the running changes.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -198,6 +203,7 @@ pub(super) fn describe<'a>(
     members
 }
 
+/// Copies the workload's opt-in and reload annotations into `status.marks`.
 fn record_marks(status: &mut WorkloadStatus, found: Option<&Result<Workload, String>>) {
     let Some(Ok(workload)) = found else { return };
     let opt_in = workload

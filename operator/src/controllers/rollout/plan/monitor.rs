@@ -1,4 +1,9 @@
 //! Monitors the running stage or bake, and decides whether it passes or fails.
+//!
+//! Pods, metric checks, descendants, the selection of pods and their fetches each give a `HealthSignal`, and the worst
+//! one drives the timer of the soak or bake. In this file, `Canary` and `assess_canaries` mean descendant namespaces
+//! that a stage selects, not pods. A *shortfall* is the reason why a workload has fewer canary pods than its stage asks
+//! for.
 
 use std::time::Duration;
 
@@ -26,8 +31,8 @@ use crate::runtime::conditions::DeliveryReason;
 
 const FETCH_POLL_INTERVAL: Duration = Duration::from_secs(2);
 const MAX_NAMED_READERS: usize = 3;
-/// A kill switch waits this long in a stage for its pods, or for an urgent change beside it. During an outage,
-/// either may never happen.
+/// An activation, such as a kill switch, waits this long in a stage for its pods, or for an urgent change beside it.
+/// During an outage, either may never become ready.
 const MAX_ACTIVATION_WAIT: SignedDuration = SignedDuration::from_secs(30);
 
 /// The state of the timer of a stage or bake.
@@ -369,6 +374,8 @@ impl<'a> Pass<'a> {
         }
     }
 
+    /// Runs the timer. Once it is over, proposes the next stage or the end of the bake, unless a workload of the next
+    /// stage is unusable, a reviewer must promote, or pods still lack their values.
     fn advance(&mut self, attempt: &AttemptView, signal: HealthSignal) -> Soak {
         let observed = self.observed;
         let period = self.period(attempt);

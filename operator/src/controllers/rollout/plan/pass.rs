@@ -1,4 +1,9 @@
 //! The working state of one run of the planner, and how it follows the nodes' ledger from the run before.
+//!
+//! The planner keeps nothing in memory between runs. It finds out what has happened by comparing the ledger with the
+//! copy that the run before stored in the status. `progress` is the next `status.watchProgress`, and `own` is the next
+//! `status.watchProgress.rollout`, the operator's own record of the ledger. A change is identified by its log index,
+//! which the status calls `revision`.
 
 use confman_api::rollout::{RolloutChangeState, RolloutStep};
 use confman_api::setting_name::show_keys;
@@ -98,6 +103,7 @@ impl Pass<'_> {
         }
     }
 
+    /// Copies the ledger's changes into the status, and notes those that were replaced or taken back since `before`.
     fn list_changes(&mut self, before: &ReaderProgress) {
         let (state, progress) = (&self.observed.state, &mut self.progress);
         let mut listed: Vec<_> = state.view.changes.iter().chain(&state.view.covered).collect();

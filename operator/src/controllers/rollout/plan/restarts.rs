@@ -2,6 +2,11 @@
 //!
 //! New values for all pods take a rolling restart. For a canary, single pods are evicted ([`canaries`]). When values are
 //! withdrawn, only the pods that may have them are replaced. [`steps`] turns the resulting status into writes.
+//!
+//! Two structs are compared throughout: `values` is what the pods should have now, and `status` is what the operator
+//! has acted on so far. Both name a set of values by a short digest. If `values.all` differs from `status.values`, all
+//! pods need other values. If `values.canary` differs from `status.canary_values`, a canary begins, changes or ends.
+//! *Spared* pods have had no running change, so they can stay when one is taken back.
 
 mod canaries;
 mod capacity;
@@ -135,7 +140,8 @@ fn stored_or_new_status<'s>(
         status.files.clone_from(&values.files);
     }
 
-    // Such a deploy restarts nothing, but must not cancel a restart for other values either.
+    // A deploy that has reached the `ConfigMap` as in plain Kubernetes restarts nothing, so the pods are taken to have
+    // its values. It must not cancel a restart that is owed for other values, though.
     let is_owed = status.deployed.as_deref() == Some(RESTART_OWED);
     if status.deployed != values.deployed && !is_owed {
         status.values.clone_from(&values.after_deploy);
@@ -255,7 +261,10 @@ impl Restarts<'_> {
             values.exposure == Exposure::None && (status.values != values.all || status.canary_values != values.canary);
     }
 
-    /// Begins what new values for all pods call for. `since` is the time from which a starting container gets them.
+    /// Handles new values for all pods in the least disruptive way: a reload, a return to the spared pods, nothing if
+    /// every pod was a canary for them, or else a rolling restart.
+    ///
+    /// `since` is the time from which a starting container gets them.
     fn follow_values(&mut self, since: Timestamp) {
         let values = self.values;
         if self.status.values == values.all {
@@ -280,6 +289,7 @@ impl Restarts<'_> {
         self.status.since = Some(since.to_string());
     }
 
+    /// When the canary's values change or end, begins to replace the pods that may have the earlier ones.
     fn follow_canary_values(&mut self, since: Timestamp) {
         if self.status.canary_values == self.values.canary {
             return;

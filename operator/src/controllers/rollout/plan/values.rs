@@ -1,4 +1,9 @@
 //! Identifies the values that the pods of a restarted workload should have. Equal values need no restart.
+//!
+//! Every `String` here that stands for values is a short digest of the files that this workload uses, or of the view
+//! that it reads over HTTP. For example, while a canary tests a change, `all` identifies the last good files and
+//! `canary` the changed ones. In the bake, `all` identifies the changed files and `canary` is `None`. A *position* is
+//! an index into the stages, followed by the bake and then by the last good values (`unreached`).
 
 use confman_api::digest::Digest;
 use confman_crds::WorkloadStatus;
@@ -47,6 +52,8 @@ pub(super) struct Values {
     pub(super) files: Option<String>,
     /// What `all` would be if the pods used all files.
     pub(super) all_of_whole_maps: String,
+    /// The last period in which each of `config_maps` had content that was not published, and that a pod may have
+    /// started with.
     pub(super) repairs: Vec<Repair>,
     /// The values for all pods.
     pub(super) all: String,

@@ -1,4 +1,9 @@
 //! Tells a deploy of the unchanged manifest from one with new content, and keeps that content until it is published.
+//!
+//! This mainly concerns an adopted `ConfigMap` that does not accept deploys. If Helm or a person changes a file,
+//! admission keeps the published content, and the change is *ignored*. It is noted in the annotation
+//! `confman.io/ignored-edit`, from which `kubectl confman import` submits it for review. Removing that annotation
+//! *dismisses* the change.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
 //! All that can happen to the deploys of a `ConfigMap`. Outside this module and its siblings, nothing else changes them.
+//!
+//! The parent module defines *pending*, *staged*, *unrecorded* and *trial*. A deploy that gets a canary usually sees
+//! `Postponed` in admission, and then `Staged`, `Published` and `RolloutReported` in the deploy controller. One that
+//! gets none sees `LetThrough`, and `Recorded` once the nodes have it.
 
 use confman_api::deploy::DeployProgress;
 use confman_api::digest::Digest;
@@ -19,7 +23,8 @@ pub enum Event<'a> {
     Finished(Deploy),
     /// The content may have the pending deploy by now, as after its last stage.
     ContentChanged,
-    /// The operator gives the `ConfigMap` this content, beneath whose temporary values lie the permanent ones.
+    /// The operator gives the `ConfigMap` the content of `map`. `permanent` is that content without its temporary
+    /// values.
     Projected { map: &'a ConfigMap, permanent: Content },
     /// The paused `ConfigMap` keeps this content, even where it overwrites temporary values.
     Edited(&'a ConfigMap),
@@ -262,7 +267,7 @@ impl Deploys {
             DeployProgress::RollingOut => self.enter(Phase::RollingOut),
             DeployProgress::Failed { cause } => self.enter(Phase::Undone(cause.clone())),
             DeployProgress::Delivered if is_trial => {
-                // The temporary values hide all of its lines there.
+                // The temporary values override every line that the deploy changes in the trial's files.
                 let pending = pending.clone();
                 self.apply(pending, Pods::Restart);
             }

@@ -1,7 +1,10 @@
 //! Makes Helm send the rollback of an edit that the content lacks.
 //!
-//! Without server-side apply, Helm sends nothing if the object already matches its manifest. So for that time, the object goes
-//! without something that every manifest of the release has.
+//! While an edit is pending or ignored, the `ConfigMap` still has the content of the previous release. Without
+//! server-side apply, `helm rollback` then finds that the object matches its manifest and sends nothing, so admission
+//! would never learn that the edit was taken back. For that time, the object therefore goes without a *signal*: a label
+//! such as `helm.sh/chart`, or else an annotation, that every manifest of the release has. Helm must send a patch to
+//! restore it.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, ObjectMeta};
 use serde::{Deserialize, Serialize};

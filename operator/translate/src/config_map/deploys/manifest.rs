@@ -1,4 +1,9 @@
 //! Tells a deployer's manifest from an edit of the stored object. Admission sees only the result of either.
+//!
+//! A *deployer*, such as Helm or `kubectl apply`, sends a whole manifest, so its edit is the difference from its
+//! previous manifest. A *hand edit*, as with `kubectl edit`, starts from the stored object, so its edit is the
+//! difference from the present content. The two differ once the content has a hotfix that the manifest lacks. The field
+//! manager, `managedFields` and Confman's own label and annotations tell them apart.
 
 use std::collections::BTreeSet;
 
@@ -80,6 +85,7 @@ impl Deploys {
             let is_listed = listed
                 .as_ref()
                 .map_or_else(|| newest.contains_key(key), |listed| listed.contains(key));
+            // The update has only left this key alone, so the manifest keeps what it had for it.
             if !is_listed && self.content.get(key) == Some(file) {
                 set_file(&mut manifest, key, newest.get(key));
             }

@@ -1,4 +1,10 @@
 //! Brings the number of a workload's canary pods to what its stages ask for.
+//!
+//! A running pod cannot become a canary, so one is evicted and its replacement gets the canary's values. With copies of
+//! `ConfigMap`s, the operator puts an *offer* into the status, which asks pod admission to point the next new pods at
+//! the copy. The offer has a number of *places*, one for each pod that may take it. A *try* is one round of
+//! replacements, and a *miss* is a replacement that started without the canary's values. The argument `quota` is the
+//! number of canaries wanted, whereas `UNDER_QUOTA` refers to a `ResourceQuota` that refuses new pods.
 
 use std::cmp::Reverse;
 
@@ -19,7 +25,9 @@ const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(20);
 const OFFER_LIFETIME: SignedDuration = SignedDuration::from_secs(30);
 /// An offer is replaced once it has this much time left.
 const OFFER_RENEWAL: SignedDuration = SignedDuration::from_secs(10);
+/// Replaces an offer after about a second, to free the places that refused pod creations have used up.
 const OFFER_RENEWAL_UNDER_QUOTA: SignedDuration = SignedDuration::from_secs(29);
+/// In effect no limit, so that refused pod creations cannot use up an offer.
 const PLACES_UNDER_QUOTA: i32 = 10_000;
 const ADMISSION_MISSED: &str = "admission has missed the last replacement pod, which has the last good values. Check that \
     the Deployment confman-admission is available, and that the Kubernetes namespace has the label confman.io/canary=true";
@@ -238,7 +246,8 @@ impl Restarts<'_> {
             }
         }
 
-        // Admission comes before a quota, so each refused creation takes a place. No more pods arrive than are missing.
+        // Mutating admission runs before the `ResourceQuota` check, so each refused creation takes a place. The places
+        // can be unlimited if every pod that can still be created is meant to be a canary.
         let missing = self
             .workload
             .replicas()

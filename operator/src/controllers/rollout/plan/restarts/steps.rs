@@ -80,6 +80,9 @@ impl Restarts<'_> {
             && self.workload.update_blocker.is_none()
     }
 
+    /// Returns the pods to evict now: every due pod that serves no traffic, and at most `max_serving` of those that do.
+    ///
+    /// A pod is due if the status lists it for replacement, or if it stops a rolling restart or a canary from going on.
     /// Ready pods are evicted only as fast as their replacements start or, if those get new values, become ready.
     fn pods_to_evict(&self, max_serving: usize) -> Vec<&Pod> {
         let workload = self.workload;
