@@ -10,6 +10,10 @@
 //! 6. `settings_history` keeps the old and new settings.
 //!
 //! Nothing here writes. The store commits the returned changes atomically.
+//!
+//! A *row* is one record of the replicated state, and a `Change` writes or deletes one. A *verdict* is the leader's
+//! schema validation, which it attaches to the proposal so that no replica evaluates a schema. A *loosening* is a
+//! change of settings that weakens a safeguard, such as granting a role, and so needs a governance request.
 
 pub mod assumed;
 mod caller;

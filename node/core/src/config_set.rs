@@ -2,6 +2,11 @@
 //!
 //! [`classify_write`] decides whether a write is a new edit, which keys it prunes, and who counts as a contributor.
 //! Nodes never run these rules: admission applies them and stamps the result, and the plugin previews it.
+//!
+//! A `ConfigSet` lists all of its values, so an edit also requests whatever earlier, unpublished edits have changed. If
+//! Ada changes one key and Bob changes another before hers is published, Bob's request contains both, and Ada is a
+//! *contributor* who cannot approve it. If Bob sets her key back, she no longer is; `ReplacedValues` records what is
+//! needed to tell. `terms` are the publishing options.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -164,6 +169,8 @@ impl StoredConfigSet<'_> {
         });
         let becomes_permanent =
             self.terms.is_some_and(|it| it.expires_after.is_some()) && new.terms.expires_after.is_none();
+        // The same values still need a request if they stop being temporary, if a change of `prune` alters what is
+        // deleted, if the author asks for one, or if the open request must be replaced.
         self.values.as_ref() == Some(&new.values)
             && !becomes_permanent
             && (self.prune == new.prune || deleted.eq(&edit.deletes))
@@ -222,6 +229,8 @@ fn track_authors(
     authors.retain(|name| !replaced.get(name).is_some_and(BTreeMap::is_empty));
 
     let earlier = replaced.remove(username);
+    // An earlier author without a record did something that keys cannot describe. A record of this write alone would
+    // let them drop out of the contributors once it is reverted.
     let is_tracked = earlier.is_some() || !authors.contains(username);
     if let Some(mut keys) = stored.replaced_by(new).filter(|_| is_tracked) {
         keys.extend(earlier.unwrap_or_default());

@@ -1,4 +1,8 @@
 //! What an erasure is for. A [sweep](crate::sweep) carries it out.
+//!
+//! An erasure removes a value or a text, such as a leaked password, from the stored history. An admin names *targets*,
+//! and the request stores what they contain as digests, by which the sweep also finds copies. A *place* is a target
+//! that means only one part of one stored record, without its copies.
 
 use std::collections::{BTreeMap, BTreeSet};
 

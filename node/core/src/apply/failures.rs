@@ -1,4 +1,10 @@
 //! Records in each key's entry which of its versions have failed, and what has been delivered since.
+//!
+//! A rollout's ledger lists a failed change only for a while, so the key itself remembers the failure. Otherwise a
+//! later revert could send the same value again unnoticed. For example, version 4 crashes the canary, and the fix in
+//! version 5 is delivered: the entry keeps the failure of version 4, and notes that version 5 replaced it. A version is
+//! *delivered* once its rollout has accepted it. The *owner* is the namespace in whose rollout it failed, which need
+//! not be the one that stores the key.
 
 use std::collections::BTreeMap;
 
@@ -122,8 +128,10 @@ fn note_delivery<V: StateView>(
     Ok(())
 }
 
-/// Adds the failure of `undone` to the `rows` of its automatic undo, if it had passed untested. No ledger has such a
-/// change, so no move of a rollout can fail it.
+/// Adds the failure of `undone` to the `rows` of its automatic undo, if its rollout had accepted it without testing it
+/// on a pod.
+///
+/// The ledger no longer lists an accepted change, so no move of the rollout can record that failure.
 pub(super) fn record_if_untested<V: StateView>(
     context: &Context<'_, V>,
     undone: &WithheldChange,

@@ -1,5 +1,10 @@
-//! Keeps the [handover of a folder](crate::folder_owner) apart from unsettled changes. No ledger knows which namespace
-//! answers for a folder, so beside a rollout or a temporary change, both must give the same answer.
+//! Checks the [handover of a folder](crate::folder_owner) against unsettled changes: those that are temporary, or that
+//! a rollout has not finished with.
+//!
+//! Suppose that `/a`, the *holder*, has the nested key `http/rule`, and that the namespace `/a/http` was created later.
+//! Deleting the holder's last key in `http/` hands that folder over: Consul's readers then get the keys of `/a/http`.
+//! No rollout tracks which of the two answers. So neither side may have an unsettled change of these keys, and under a
+//! rollout both must have the same keys and values.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -152,6 +157,8 @@ pub(super) fn check_unchanged_by_owner<V: StateView>(
     let deletions = folder
         .withheld_deletions(context.view, holder)
         .map_err(ApplyError::Storage)?;
+    // A failed handover is withheld, so readers still get the folder from `holder` and have none of the child's
+    // changes.
     if deletions.values().any(|deletion| deletion.change.has_failed()) {
         return Ok(());
     }

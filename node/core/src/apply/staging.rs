@@ -1,6 +1,11 @@
 //! Enters what a command has done into the ledgers of the rollouts: a publish, an ending, or a change of settings.
 //!
 //! It looks at the rows that the command writes, so no way of publishing can avoid it.
+//!
+//! A *ledger* (`Rollout`) is a namespace's list of the published changes that its rollout has not finished with, and
+//! that namespace is its *owner*. An *ending* is an undo or an expiry. For example, a publish in `/shop` is queued in
+//! the ledger of `/shop`, and in that of `/shop/eu` if that inherits the key and has a rollout of its own. Undoing the
+//! publish removes it from both.
 
 mod ending;
 mod legacy;
@@ -50,7 +55,7 @@ pub(super) fn stage_changes<V: StateView>(
     if fails_deploy || matches!(command, Command::MoveRollout(_) | Command::DecideRollout(_)) {
         return Ok(());
     }
-    // An extension writes its versions again, with the same values.
+    // Extending an activation rewrites its existing versions with a later end. No value changes.
     let is_rewritten =
         |row: &Change| matches!(row, Change::PutVersion(version) if version.position != context.position);
     if matches!(command, Command::ActivateStandby(_)) && rows.iter().any(is_rewritten) {

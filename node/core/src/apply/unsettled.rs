@@ -1,5 +1,10 @@
 //! Refuses the commands that cannot be combined with an unsettled change. Each refusal names that change, and the command
 //! that settles it. Before cluster version 5, nothing here refuses.
+//!
+//! A change is *unsettled* while it is temporary, or a rollout has not finished with it. Readers may then get the value
+//! *beneath* it, which is the one that it replaced. For example, `/shop/eu` may not delete its override of a key while
+//! the value in `/shop` is temporary: its reviewers would see one value, and its pods would soon get another. An
+//! *activation* is the temporary change that the use of a standby change publishes.
 
 use std::sync::Arc;
 
@@ -63,7 +68,8 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
         Edit::Values(values) if own.settings.governance.inherit && values.iter().any(|(_, value)| value.is_none()) => {
             search(context, path, |history, withheld| {
                 for (key, _) in values.iter().filter(|(_, value)| value.is_none()) {
-                    // If nothing shields the namespace, every inherited value has been checked against its rules.
+                    // If the override can still go away, the inherited values have been checked against this
+                    // namespace's rules already. Only a lasting override has kept them from that.
                     if history.is_sure_to_have_value(path, key, withheld)?
                         && let Some(change) = history.inheritable(ancestors, key, withheld)?.unsettled.first()
                     {
@@ -187,7 +193,11 @@ fn find_unsettled_inheritance<V: StateView>(
     Ok(None)
 }
 
-/// Rejects overriding a key that `ancestor` does not publish as final, if it is or will again be final for some readers.
+/// Rejects overriding a key that `ancestor` does not publish as final, if it is or will again be final for some
+/// readers.
+///
+/// That happens while the deletion of a final key is unsettled (`is_marked_final`), or while a rollout withholds the
+/// clearing of its flag.
 pub(super) fn check_not_final_beneath<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,

@@ -1,4 +1,9 @@
 //! Verifies the audit hash chain event by event, and reports where events were altered, reordered or removed.
+//!
+//! An erasure can remove an event's comment, after which the event no longer matches its stored hash. The erased event
+//! then names a later event, its *attestation*, which records both the old hash and the new one. The verifier keeps the
+//! mismatch until it reaches that attestation, and reports the event as altered if the hashes differ. An *opaque* event
+//! comes from a later release, and can be hashed but not understood.
 
 use std::collections::BTreeMap;
 

@@ -3,6 +3,11 @@
 //! The action, the actor and the workflow decide first. A comment is parsed only where they show that the nodes began it,
 //! or where [`crate::stored_text::marks`] keeps people from imitating them. An erasure removes the `text` or `note` that is found
 //! here, so changing either for an existing sentence needs a new cluster version.
+//!
+//! Released verifiers know a fixed list of actions, so several kinds of event share one action and differ in their
+//! comment. The nodes write a comment as their *own words*, then a colon and a space, then free text. For example,
+//! `to version 3: bad limit` on a rollback gives `to_version` 3 and the `text` "bad limit". An *attestation* is the
+//! event that records the old and new hash of an event whose comment was erased.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,10 @@
 //! What the nodes remember of a deploy. Nonce rows name the log entries that published and undid it, and the audit events
 //! of those entries have its keys and the cause.
+//!
+//! A deploy has no table of its own. It uses the table of stamp nonces, which maps a text to a request ID: the row
+//! `deploy-staged-42` says that log entry 42 published a deploy ahead of its canary, and the ID `write-42` encodes that
+//! index. An *applied* deploy had reached its pods before it was published. A *trial* is a staged deploy that was
+//! merged into a temporary value, and is withdrawn after the stages.
 
 use serde::{Deserialize, Serialize};
 
@@ -143,6 +148,8 @@ impl<'a> DeployRecord<'a> {
         Ok(DeployProgress::Delivered)
     }
 
+    /// Returns whether version `number` has failed in the rollout of the deploy's namespace or an ancestor. A failure
+    /// in a descendant's rollout does not fail the deploy.
     fn has_failed_version<V: StateView>(self, view: &V, key: &ConfigKey, number: u64) -> Result<bool, V::Error> {
         let entry = view.described_entry(self.namespace, key)?;
         let failure = entry.as_ref().and_then(|entry| entry.outcomes.failure_of(number));

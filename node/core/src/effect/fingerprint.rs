@@ -47,6 +47,8 @@ impl Effect {
         let mut input = FingerprintInput::default();
         self.own.keys().for_each(|key| input.push_key(key));
 
+        // These namespaces add their content revision, because the leader read all of their keys rather than the edited
+        // ones.
         let mut read_whole = BTreeSet::new();
         for view_effect in self.views() {
             if !read.all_descendants && self.merged_keys.is_empty() && view_effect.schema_owners().next().is_none() {

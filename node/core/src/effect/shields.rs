@@ -1,5 +1,10 @@
 //! An override shields its namespace: it keeps an ancestor's edit of the key from reaching it. This module keeps
 //! unsettled changes from counting as such a shield, or from hiding what the edit changes.
+//!
+//! A change is *unsettled* while it is temporary, or a rollout has not finished with it. Suppose that `/shop/eu`
+//! overrides `limit` for one hour, and `/shop` changes `limit` meanwhile. `/shop/eu` gets the new value when the hour
+//! is over, so the edit must meet its schema and approvers now. Such an override is a *gap* in the shield. Likewise, an
+//! edit is compared with the value *beneath* a temporary or failed one, which is the value that it replaced.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,9 @@
 //! What has happened to a key's versions since they were published. The versions themselves are immutable.
+//!
+//! A version *fails* if its rollout fails or is aborted, and is *delivered* once a rollout has accepted it. The key
+//! remembers a failure so that a later revert does not send the same value unnoticed. A version is undone *beneath* a
+//! temporary value if that value was published after it and is still live. The undo then changes nothing for readers
+//! yet, and this record makes the expiry skip the undone version.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,7 +20,8 @@ const MAX_FAILURES: usize = 16;
 pub struct VersionOutcomes {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     failures: Vec<VersionFailure>,
-    /// The failed versions whose very value a later version has delivered. The value is good, but they never were.
+    /// The failed versions whose exact value a later version has delivered. That value no longer counts as failed, but
+    /// these versions still do.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     repeated: Vec<VersionFailure>,
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -1,4 +1,9 @@
 //! Creates a config namespace. Settings that one admin may not give it go into a governance request.
+//!
+//! The creation itself never waits. If a part of the settings needs approval, the namespace is created without that
+//! part, and the request asks for the rest. For example, a new child that would inherit a secret starts without its new
+//! viewers. A *loosening* is a setting that weakens a safeguard, and a *late parent* is a namespace that is created
+//! above existing ones, such as `/shop` after `/shop/eu`.
 
 use std::sync::Arc;
 
@@ -91,6 +96,8 @@ pub(crate) fn create_namespace<V: StateView>(
         && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
     let is_looser = shortens_all_copies(governance, ancestors) || has_looser_workflow;
+    // In these cases every loosening of the inherited settings waits for approval. Otherwise only some roles,
+    // `workflow.pullRequests` and accepted deploys do. `reason` is set if anything waits.
     let causes = [
         (is_recreated, stored_text::namespace_existed(desired.path)),
         (is_late_parent, stored_text::namespace_is_late_parent(desired.path)),
@@ -194,8 +201,10 @@ fn shortens_all_copies(governance: &Governance, ancestors: &Lineage) -> bool {
     rules::retention_loosening(effective_retention(iter_lineage(ancestors)), own).is_some()
 }
 
-/// Takes out of the settings of the new `namespace` whatever an update of an inheriting one would need approval for.
-/// That one has `free_workflow`. Returns whether there was any.
+/// Removes from the new `namespace` the settings that need approval, and returns whether there were any.
+///
+/// It treats the creation as an update of a namespace that inherits everything, except for `free_workflow`: the
+/// workflow from `unprotected_start`, which needs no approval.
 fn withhold_loosenings<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,

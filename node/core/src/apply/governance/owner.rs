@@ -1,4 +1,9 @@
 //! Ends the ownership of a cluster, which turns review on, or passes it to a successor.
+//!
+//! A cluster has an *owner* while one person runs it without review. Once a governance change gives it two people as
+//! root admins, the owner is removed and `/` requires approval. An *admin recovery* (`recover_admins`) is the delayed
+//! request for a cluster that has lost its root admins; if it names a single person, that *successor* becomes the owner
+//! instead.
 
 use std::collections::BTreeSet;
 
@@ -38,13 +43,16 @@ pub(crate) fn has_other_effect_on_owner(
     !is_legacy && requirements.new_root_admins != new_admins::find(change, namespace, identity)
 }
 
-/// Looks at the rows that a governance change has written, so that no way of adding an admin leaves review off.
+/// Passes the ownership on, or turns review on, after the governance change of `request` was written to `journal`.
+///
+/// It looks at the written rows rather than at the kind of change, so that no way of adding an admin leaves review off.
 pub(crate) fn update_ownership<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     request: &PublishRequest,
 ) -> ApplyResult<(), V> {
     let mut cluster = context.cluster()?;
+    // From cluster version 8, only a recovery or a request that names its new root admins can end the ownership.
     let may_end = !context.has(Feature::ProvenAdmins)
         || request.is_admin_recovery()
         || !request.requirements.new_root_admins.is_empty();

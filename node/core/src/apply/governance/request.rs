@@ -1,4 +1,9 @@
 //! Opens governance requests, and finds or withdraws the earlier ones.
+//!
+//! A *governance request* is a publish request for settings rather than values. The nodes open one when a change has a
+//! *loosening*: a part that weakens a safeguard, such as granting a role. The namespace or cluster record links to its
+//! last such request, so that a repeated stamp finds it instead of opening another. An *admin recovery* is the request
+//! of `recover_admins`, which adds root admins after a delay.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -147,11 +152,14 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     }
 
     let are_authors_exempt = request.record_and_check_authors(None, lineage, context.cluster()?);
+    // A request that turns review on waits for its new root admins even if its author needs no approval, unless the
+    // caller has asked not to wait.
     let is_optional = !turns_review_on || options.is_immediate;
     if is_optional && request.may_skip_review(are_authors_exempt, effect.as_ref(), context.cluster()?) {
         request.skip_review();
     } else if turns_review_on && are_authors_exempt {
-        // Its other authors could have made it alone, so their approval is as good a proof as anyone's.
+        // Its other authors could have made the change alone, so they need not be barred from approving it as new root
+        // admins. Only the caller remains a contributor.
         request.contributors = caller.principal_and_login();
     }
 

@@ -1,7 +1,11 @@
-//! Repeats in a recovered state the revocations that manifests have made since, before any node serves that state.
+//! Removes the roles and logins that the manifests no longer grant from a cluster that is being recovered from a backup
+//! or a surviving volume, before any node serves that state.
 //!
 //! This needs no stamp, since whoever recovers a cluster holds all of its data. It needs no cluster version either: the
 //! entry of a recovery is applied once, and reaches the other nodes only as a snapshot.
+//!
+//! For example, Ada lost her role on Tuesday, and Monday's backup is restored: without this step she would have it
+//! again. *Recovered* settings are those in the restored state, and *declared* ones are those in today's manifests.
 
 use std::collections::{BTreeMap, BTreeSet};
 

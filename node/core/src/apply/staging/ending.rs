@@ -1,4 +1,10 @@
 //! Removes a change that has expired or was undone from the ledgers, as if it had never been published.
+//!
+//! A *ledger* is a rollout's list of unfinished changes. The versions that an undo or expiry writes do not go through
+//! the stages. Instead the ended change's entry is deleted, and whatever it had overwritten is withheld again in its
+//! old state. For example, when a temporary fix of a failed value expires, readers return to the last good value rather
+//! than to the failed one. If the ending exposes a value that no stage has tested, the running changes return to the
+//! queue.
 
 use std::collections::BTreeSet;
 
@@ -55,6 +61,9 @@ pub(super) struct Ending<'a> {
 }
 
 impl Ending<'_> {
+    /// Removes the ended change from `rollout`, the ledger of `owner`. Rejects an undo that would serve a value which
+    /// never passed a rollout, if that can no longer be withheld.
+    ///
     /// `history` must already lack the ended change.
     pub(super) fn enter<V: StateView>(
         &self,
@@ -157,6 +166,8 @@ impl Ending<'_> {
         rollout.covered.retain(|entry| !is_ended(entry));
         for entry in rollout.entries_mut() {
             entry.hidden_by.remove(&ended.index);
+            // A queued change that has kept values of the ended, failed change would deliver them after all, so it
+            // fails in its place.
             let mut needs = entry.needs.iter();
             let carries_it = needs.any(|(key, needed)| *needed == ended.index && entry.versions.contains_key(key));
             if carries_it && entry.is_queued() && !entry.is_activation() && matches!(state, Some(HeldState::Failed(_)))

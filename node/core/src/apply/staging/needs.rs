@@ -1,5 +1,10 @@
 //! Finds the withheld changes that a request builds on. A request is served whole, so it must not start without them,
 //! and it must not bring back their values after they have failed.
+//!
+//! A request can build on an earlier change in two ways. It *lists* that change's value if it repeats the key
+//! unchanged, as each edit of a `ConfigSet` does. It *carries* the change if it writes a new value that keeps its
+//! edits, such as the next edit of the same file. Either way, the earlier change goes into `needs`. If the request also
+//! replaces a part of it, as a fix does, it goes into `corrects` too.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -62,8 +67,10 @@ pub(super) fn find_needs<V: StateView>(
     Ok(())
 }
 
-/// Like [`find_needs`], for a direct write. Those can be frequent, so it is compared only with what is being served: it
-/// starts together with the queued changes, and its writer is warned of the failed ones.
+/// Like [`find_needs`], for a direct write. Those can be frequent, so it is compared only with the changes that some
+/// readers have.
+///
+/// It starts together with the queued changes anyway, and its writer is warned of the failed ones.
 pub(super) fn find_need_of_write<V: StateView>(
     history: &mut History<'_, V>,
     withheld: &Withheld,

@@ -1,4 +1,9 @@
 //! Enters a published change into the ledger of each rollout whose readers it can reach.
+//!
+//! A *ledger* is a rollout's list of unfinished changes, and its *owner* is the namespace that has the rollout.
+//! `Publish::from_rows` describes the change once, and `enter` is then called for each ledger above, at and below its
+//! namespace. A descendant that has its own value of a key is *shielded* from the change, unless that value can still
+//! go away, as a temporary one does. An *applied* deploy is one that the pods of its `ConfigMap` have already.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -124,6 +129,11 @@ impl<'a> Publish<'a> {
         self.validated.is_some_and(|views| views.conflicts.contains(path))
     }
 
+    /// Enters the change into `rollout`, the ledger of `owner`. It is normally queued, and started at once if it is
+    /// urgent.
+    ///
+    /// It needs no stages if these readers cannot get it, or have its values already through an applied deploy or a
+    /// temporary change. If that temporary change is still in its stages, the new one joins it there.
     pub(super) fn enter<V: StateView>(
         &self,
         context: &Context<'_, V>,
@@ -160,6 +170,7 @@ impl<'a> Publish<'a> {
         }
 
         if !reach.is_reached {
+            // The ledger must still learn that the change has overwritten keys of its earlier entries.
             if rollout.changes.iter().any(|earlier| earlier.shares_key_with(&change)) {
                 accept_at_once(context, history, rollout, &change)?;
             }
@@ -211,6 +222,10 @@ impl<'a> Publish<'a> {
             .filter(|_| self.repeats.len() == 1)
     }
 
+    /// Decides whether the change concerns the readers of `owner`. One that was published there always does, and one
+    /// from a descendant only if `joins_ancestor` says so.
+    ///
+    /// An inherited change does unless lasting overrides shield these readers from all of its keys.
     pub(super) fn reach<V: StateView>(
         &self,
         context: &Context<'_, V>,
@@ -310,6 +325,8 @@ fn stages_other_readers(owner: &ConfigNamespace, rollout: &Rollout, deploy: &Pub
     has_other_readers || follows_deploy || owner.rollout_plan().is_some_and(|plan| plan.stages_http_readers())
 }
 
+/// Makes `change` part of the last good values without any stage. It passes through the ledger so that it covers the
+/// earlier entries for the same keys.
 fn accept_at_once<V: StateView>(
     context: &Context<'_, V>,
     history: &mut History<'_, V>,

@@ -1,4 +1,9 @@
 //! Starts, adjusts and ends a namespace's rollout as its settings change.
+//!
+//! The rollout's *ledger* is its list of unfinished changes. Its *scope* says whom it protects: HTTP readers, projected
+//! `ConfigMap`s, both, or nobody if it only watches. An *attempt* is one pass of changes through the stages. A new
+//! ledger starts with the changes that an ancestor's rollout still withholds from the namespace, so that adding a
+//! rollout releases nothing.
 
 use std::sync::Arc;
 
@@ -19,6 +24,7 @@ pub(super) fn follow_settings<V: StateView>(
         namespace.rollout = Some(Arc::new(with_scope(context, namespace, scope)?));
     }
     let stored = context.view.namespace(&namespace.path).map_err(ApplyError::Storage)?;
+    // A rollout that only now begins to cover inherited values must also withhold what the ancestor's rollout does.
     let inherits = |found: &ConfigNamespace| Some(found.rolls_out_inherited(found.active_rollout()?.scope));
     if stored.as_deref().and_then(inherits) == Some(false)
         && inherits(namespace) == Some(true)

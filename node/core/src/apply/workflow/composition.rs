@@ -1,4 +1,9 @@
 //! Decides how a request composes with temporary and scheduled changes of the same keys.
+//!
+//! A request is normally outdated once its key has a newer version than its *base*, the version at submission. It
+//! *composes* with a newer version if it can still be published without overwriting anything that its reviewers missed.
+//! For example, a request based on version 3 survives a temporary version 4 and the expiry that wrote version 5. A
+//! change is *unsettled* while it is temporary, or a rollout has not finished with it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,8 +61,9 @@ pub(crate) fn check_replaces_nothing_unseen<V: StateView>(
     Ok(())
 }
 
-/// Returns the reviewed version of each key for `change.restsOn`, unless cluster version 4 would have published `request`
-/// too.
+/// Returns the reviewed version of each key, for `change.restsOn` in the audit events.
+///
+/// It is empty if cluster version 4 would have published `request` too, so that released verifiers can still check it.
 pub(super) fn bases_for_audit<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -106,6 +112,9 @@ fn composes_with_later_versions<V: StateView>(
         };
         let other = context.with_history(|history| history.request_summary(&id))?;
         let other = other.ok_or(Rejection::RequestNotFound { request_id: id })?;
+        // `other` wrote this version. If it is temporary, the request may follow it, unless it is still on top and
+        // would be overwritten. A scheduled request may also follow an earlier one, but only for a key that it writes,
+        // and not as a revert.
         let would_end_it = number == last && expiry.is_some() && !change.is_unchanged;
         let follows = request.terms.publish_at.is_some_and(|own| {
             let was_waiting = other.submitted < submitted;
@@ -177,6 +186,10 @@ pub(super) fn find_changed_base<'r, V: StateView>(
     Ok(None)
 }
 
+/// Returns whether the namespace can no longer inherit the permanent value of `key` that the reviewers of `standby`
+/// saw.
+///
+/// If that value is not known, returns whether all that it can inherit was published after the submission.
 fn has_other_inherited_value<V: StateView>(
     history: &mut History<'_, V>,
     withheld: &Withheld,

@@ -1,4 +1,8 @@
 //! Moves the end of an activation. That publishes nothing, so it enters no rollout and replaces no version.
+//!
+//! An *activation* is the expiring request that the use of a standby change publishes. Activating the same standby
+//! change again extends it, provided that readers still get its values. If a later change has replaced one of them and
+//! has not failed, the caller publishes a new activation instead.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +21,7 @@ use crate::unsettled::{History, Layer, Stack, Withheld};
 use crate::value::ConfigValue;
 use crate::webhook::WebhookEvent;
 
-/// An activation that only failed changes cover.
+/// An activation that can be extended: its values are still the newest ones, apart from later changes that have failed.
 pub(crate) struct Extension {
     activation: PublishRequest,
     /// The versions that show its end to readers.

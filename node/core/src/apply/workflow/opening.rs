@@ -1,5 +1,11 @@
 //! Opens a publish request for one or more keys, from Kubernetes or HTTP. Drafts and rollback targets are resolved to
 //! values here, so later edits cannot change what the request publishes.
+//!
+//! `open_request` resolves each key, decides which keys count as unchanged, validates the rest, and decides whether the
+//! request needs review. An *unchanged* key is listed in the request but gets no new version. That is not simply a
+//! comparison with the live value, because the live value may be *unsettled*: temporary, or not finished with its
+//! rollout. For example, requesting the value that a temporary change has set is a change, since it makes that value
+//! permanent.
 
 use std::collections::BTreeSet;
 
@@ -242,6 +248,9 @@ fn reconsider_unchanged_keys<V: StateView>(
     } else {
         legacy_compare_with_temporary_values(context, submission, keys)?;
     }
+    // A request for later cannot rely on today's values. A standby change writes all its keys, as does a scheduled
+    // request that would otherwise change nothing. Any scheduled request writes the keys that open requests may change
+    // first.
     let is_scheduled = terms.publish_at.is_some_and(|time| time > context.time);
     let is_all_changed = terms.standby.is_some() || (is_scheduled && changed_keys(keys).next().is_none());
     let contested = is_scheduled.then(|| keys_of_open_requests(context, namespace));
@@ -252,7 +261,11 @@ fn reconsider_unchanged_keys<V: StateView>(
     Ok(())
 }
 
-/// Decides whether the request writes the keys that it lists with an unsettled value, or with the value beneath one.
+/// Decides whether the request writes the keys whose live value is unsettled.
+///
+/// A key with a temporary value is written, unless a `ConfigSet` merely lists its permanent value. A key whose value
+/// has failed is written if the request changes anything else. So is any withheld value that an urgent request lists,
+/// unless it comes from a `ConfigSet`.
 fn compare_with_unsettled_values<V: StateView>(
     context: &Context<'_, V>,
     submission: &Submission<'_>,

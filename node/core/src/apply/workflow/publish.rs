@@ -59,6 +59,7 @@ pub(crate) fn publish_version<V: StateView>(
 
     let retention = effective_retention(iter_lineage(lineage));
     let is_temporary = matches!(new.lifetime, Lifetime::ExpiresAfter(_));
+    // `returns_to` is the last version that is not temporary. An expiry goes back to it, so retention must keep it.
     let mut returns_to = last;
     if (is_temporary || retention.is_some())
         && let Some(previous) = context

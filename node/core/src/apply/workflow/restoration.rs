@@ -1,4 +1,9 @@
 //! Decides which version an undo or expiry writes for each of its keys.
+//!
+//! Usually that is the value which the undone change replaced. But a later temporary value may *cover* the key. Suppose
+//! that version 4 is undone while the temporary version 5 is live. The undo then writes the value of version 5 again as
+//! version 6, and records that version 4, *beneath* it, is undone. When the temporary value expires, the key returns to
+//! version 3.
 
 use super::publish::Lifetime;
 use crate::apply::context::{ApplyError, ApplyResult, Context, check_not_erased, load_retained_version};
@@ -17,6 +22,7 @@ pub(crate) struct Restoration {
     /// A later temporary value, which stays until it ends.
     covering: Option<Version>,
     pub(crate) lifetime: Lifetime,
+    /// The version that the written one repeats, for `restsOn` in the audit event.
     rests_on: Option<u64>,
 }
 

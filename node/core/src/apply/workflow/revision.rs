@@ -179,6 +179,8 @@ impl<'a> ConfigSetName<'a> {
         Ok((set.last_edit(context)?.as_ref() == Some(&request.id)).then_some(set))
     }
 
+    /// The request of the set's last edit. It is stored among the applied specs, under the set's name and the zero
+    /// digest.
     fn last_edit<V: StateView>(self, context: &Context<'_, V>) -> ApplyResult<Option<RequestId>, V> {
         let row = context
             .view

@@ -1,5 +1,10 @@
 //! Undoes a published request by restoring the values that it replaced. No new review is needed: its reviewers approved
 //! the undo in advance, as part of the undo window.
+//!
+//! The same code serves a person's undo, the operator's automatic undo after a failed rollout, and the expiry of a
+//! temporary change. `check_undo_available` checks the window and the request's own keys. `check_undo_effect` checks
+//! that the undo does no more to inheriting namespaces than was approved. A change is *unsettled* while it is
+//! temporary, or a rollout has not finished with it.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -1,5 +1,9 @@
 //! Applies cluster-wide governance from a `ConfmanCluster` stamped by a current root admin. A loosening waits for the
 //! approval of a second root admin.
+//!
+//! The `ConfmanCluster` always declares the whole of its governance, and the operator may send the same stamp many
+//! times. A *loosening* here is a new root admin, a new delegation, a change of the identity settings, or leaving too
+//! few root admins. A spec without any applies at once; one with any opens a governance request.
 
 use std::sync::Arc;
 
@@ -51,6 +55,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     let caller = context.stamped_caller(&statement.user, &command.stamp.key_id)?;
     authorize(&caller.actor, Action::Govern, &lineage, &root)?;
+    // A stamp must name the stamp in force as `previous`, so that an older spec cannot be replayed. While review is
+    // off, it may instead name the stamp of the last unpublished request, whose authors the nodes know.
     let carries_known_edit =
         request::stamps_name_carried_edits(cluster) && request::builds_on_request(context, last_request, statement)?;
     if statement.previous != cluster.governance_stamp && !carries_known_edit {

@@ -1,6 +1,10 @@
 //! At a reset of the log's time, moves the future timestamps of namespaces and unfinished requests to the present.
 //!
 //! History is too large to rewrite, so rules read its timestamps through [`StateView::corrected_time`].
+//!
+//! The log's time never goes back by itself, so a leader whose clock was a year ahead leaves timestamps a year in the
+//! future. `reset_time` calls this module to cap them at the leader's corrected clock. Otherwise a temporary change
+//! would last a year longer, and every new stamp would look older than the settings that it replaces.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -68,7 +72,8 @@ fn redated_namespace(stored: &ConfigNamespace, now: Timestamp) -> ConfigNamespac
     namespace
 }
 
-/// A request's expiry and availability count from its steps.
+/// Caps the times of the request's steps, from which its expiry and availability count. An extended activation is
+/// capped at the longest period that its standby change allows, counted from now.
 fn redated_request<V: StateView>(context: &Context<'_, V>, stored: &PublishRequest) -> ApplyResult<PublishRequest, V> {
     let mut request = stored.clone();
     for step in &mut request.steps {
@@ -83,7 +88,8 @@ fn redated_request<V: StateView>(context: &Context<'_, V>, stored: &PublishReque
     Ok(request)
 }
 
-/// Shows the new `end` of `request` to the readers of its values.
+/// Writes the new `end` of the temporary `request` into the versions from which readers learn it: those that it
+/// published, and a newest version that restores one of them.
 fn show_end<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,

@@ -1,6 +1,13 @@
-//! Publishes a deploy. It passes the namespace's own `requireApproval`, and meets every other rule of a direct write.
+//! Publishes a deploy: an edit of an adopted `ConfigMap`, as from `helm upgrade`, that the operator sends without
+//! review.
+//!
+//! It is exempt from the namespace's own `requireApproval`, and meets every other rule of a direct write.
 //!
 //! A dry run tells whether the rules allow the deploy, and so ignores the changes that it would wait for.
+//!
+//! A *staged* deploy is published before its pods have it, so that it gets a canary. An *applied* one (`is_applied`)
+//! has reached its pods already. A *trial* is a staged deploy that was merged into a temporary value: it goes through
+//! the stages and is then withdrawn, because delivering it would make that value permanent.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
@@ -90,6 +97,7 @@ fn check_bases<V: StateView>(
         if context.is_dry_run {
             continue;
         }
+        // A trial builds on the temporary value on purpose, so that unfinished change is no obstacle to it.
         if !command.is_applied
             && DeployBase::is_trial(context.view, lineage, key, change).map_err(ApplyError::Storage)?
         {

@@ -1,5 +1,12 @@
 //! Creates or updates a config namespace from its `ConfigNamespace` object. The stamped user must be an admin, and a
 //! loosening waits for approval.
+//!
+//! The object *claims* its path, which keeps other objects from declaring it. The *stamp in force* is the one whose
+//! spec the nodes applied last. A stamp covers only the governance fields, so the same stamp can arrive again with, for
+//! example, another description. A *loosening* is a change that weakens a safeguard, such as granting a role.
+//!
+//! While review is off, a new spec may *carry* another user's edit that is not in force. Its stamp then names that
+//! user's stamp as `previous`, so that the edit cannot take effect unseen in the new author's name.
 
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
@@ -107,6 +114,10 @@ fn check_claim(command: &DeclareNamespace) -> Result<(), Rejection> {
     check_kubernetes_name("metadata.uid", uid)
 }
 
+/// Updates a namespace that exists. A stamp whose request is still open changes nothing. A new stamp must be fresh, and
+/// is then an ordinary update.
+///
+/// The stamp in force may only change what needs no stamp, or move the claim to a recreated object.
 fn update_existing<V: StateView>(
     context: &Context<'_, V>,
     command: &DeclareNamespace,

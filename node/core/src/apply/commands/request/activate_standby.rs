@@ -1,4 +1,8 @@
 //! Activates a standby change for one publisher, or extends or ends its activation. Its reviewers have approved that.
+//!
+//! An *activation* is a separate, expiring request that publishes the standby change's values; the standby change
+//! itself stays approved for the next use. For example, activating a kill switch for an hour opens and publishes such a
+//! request. Activating it again meanwhile moves the end of that request, and ending it is an undo of that request.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -70,7 +74,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         stored_text::approved_by(approvers.iter().map(|approver| name_in_event(context, approver)))
     };
     if let Some(extension) = Extension::find(context.view, &standby, &lineage).map_err(ApplyError::Storage)? {
-        // Readers have the values already, so neither a freeze nor a change beneath them matters.
+        // An extension publishes nothing: readers have the values already. So it passes a freeze, and it does not
+        // matter whether the values that the activation hides have changed.
         require_approvals(context, &mut standby, &lineage, effect.as_ref())?;
         check_reading_is_recent(context, &standby, &lineage)?;
         let end = period.end_from(context.time);

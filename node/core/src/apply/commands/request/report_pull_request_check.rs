@@ -1,5 +1,11 @@
-//! Stores why a request has no evidence, so that every node can show it, and who is known to have written it. Evidence
-//! that still counts is kept.
+//! Stores why merged pull requests do not approve a request, so that every node can show it, and who is known to have
+//! written the change in Git. Evidence that still counts is kept.
+//!
+//! *Evidence* is the set of merged pull requests that the leader has verified for a request (`verify_pull_requests`).
+//! Without it, as after a direct push to the branch or while the forge is down, the request needs ordinary review. A
+//! `Fallback` then records two sets: its `contributors` are everyone who may have written the change, and cannot
+//! approve it. Its `writers` are set only if all who pushed the change are known to be people, and then a request that
+//! a machine submitted does not need its extra approval.
 
 use std::collections::BTreeSet;
 
@@ -68,6 +74,7 @@ pub(crate) fn apply<V: StateView>(
     }
     request.pull_request_check = Some(Box::new(check));
 
+    // Only a change in the known human authors is audited. A new message alone is stored without an event.
     let mut journal = Journal::new(context);
     let [before, after] = [&stored, &request].map(|it| {
         let fallback = it.fallback().filter(|_| has_human_writers(it, &lineage, identity));
@@ -85,8 +92,10 @@ pub(crate) fn apply<V: StateView>(
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// If an undo has overruled the writers that `check` names, they no longer replace a machine's extra approval. They stay
-/// barred, and `request` can still be reviewed in Confman.
+/// Clears the `writers` of `check` if an undo has overruled what they wrote in Git, so that a machine's request needs
+/// its extra approval again.
+///
+/// They remain contributors and so cannot approve, and `request` can still be reviewed in Confman.
 fn keep_extra_approval_after_undo<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,

@@ -1,5 +1,11 @@
 //! Records the pull requests behind a request. If their approvals are enough, the request
 //! advances as it does on its last approval.
+//!
+//! The leader reads the forge and proposes what it found; this handler checks that the merged pull requests made
+//! exactly the requested change, and stores them in the request as its *evidence*. The *directory* is what the leader
+//! read about the forge's teams, and a *reading* is one such look at their members. *Leavers* have left a team since
+//! the last reading. The leader also sends this command for a request that is approved but not yet published, to notice
+//! a revert on the branch or a leaver.
 
 use std::sync::Arc;
 

@@ -1,4 +1,10 @@
 //! Promotes or aborts a rollout for a reviewer. Neither needs the operator.
+//!
+//! An abort fails changes and takes them from the applications that have them. A promotion moves the running changes to
+//! their next stage, or starts queued ones. With `is_full` it goes straight to the bake, and with `is_retry` it starts
+//! failed changes instead. Changes are identified by the log index of their publish; `moving` explains positions and
+//! attempts. An *activation* is the use of a standby change, which keeps the readers that it has reached even if it
+//! fails.
 
 use std::collections::BTreeSet;
 
@@ -135,6 +141,11 @@ enum Move {
     Start(BTreeSet<u64>),
 }
 
+/// Decides what a promotion moves. A failed activation that the command names resumes from the stage that it had
+/// reached. Any other failed change needs a retry.
+///
+/// Otherwise the attempt under way advances. If there is none, or the command retries or names a change that is not
+/// running, the changes that the leader has validated start.
 fn choose_move<V: StateView>(
     moving: &MovingRollout<'_, '_, V>,
     command: &DecideRollout,

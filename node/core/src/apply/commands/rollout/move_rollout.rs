@@ -1,5 +1,10 @@
 //! Moves a rollout for the operator. It can only choose who gets published changes first, and never passes a stage that
 //! waits for a reviewer.
+//!
+//! The operator watches pods and metrics, and sends each conclusion as a `RolloutStep`. `Fail` fails the running
+//! changes, whereas `Blame` fails only those that it names. `Requeue` returns running changes to the queue without
+//! failing them, and `Retry` queues the failed ones again. `Report` and `AwaitPods` only store what the rollout waits
+//! for. `moving` explains the terms, and has the moves that reviewers can cause too.
 
 use std::collections::BTreeSet;
 
@@ -126,7 +131,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
     moving.finish(Some((event, description)))
 }
 
-/// Accepts the running changes. A trial gets this far only if the operator has lost track of it, as after a restore.
+/// Accepts the running changes, unless a trial is among them: a deploy that was merged into a temporary value, and must
+/// not make it permanent.
+///
+/// The operator normally withdraws a trial after the last stage, so one gets this far only if the operator has lost
+/// track of it, as after a restore. The trial then fails, and the other changes return to the queue.
 fn end_bake<V: StateView>(
     moving: &mut MovingRollout<'_, '_, V>,
     results: &[(u64, RolloutResult)],

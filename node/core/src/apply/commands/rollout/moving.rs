@@ -1,4 +1,12 @@
 //! The moves of a rollout that both the operator and reviewers can cause.
+//!
+//! A rollout's ledger (`Rollout`) lists the published changes that it has not finished with, each identified by the log
+//! index of its publish. An *attempt* is one pass of a *batch* of them through the stages and the bake. A *position*
+//! counts the stages from 0: with two stages, position 2 is the bake, and moving beyond it *accepts* the batch, which
+//! makes it part of the last good values. A change is *hidden* while a temporary change overrides one of its values, so
+//! that no stage tests that value.
+//!
+//! A handler calls `load`, makes its moves in memory, and calls `finish` to get the rows, audit events and webhooks.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -46,6 +54,7 @@ pub(super) struct MovingRollout<'a, 'v, V: StateView> {
     pub(super) stopped: Vec<Change>,
     /// The changes whose rollout the command ends.
     ended: Vec<RolloutOutcome>,
+    /// The IDs of the changes that a reviewer's decision has moved, for the response.
     decided: Vec<String>,
     /// The changes that the command blames, and those that it accepts.
     failed: Vec<WithheldChange>,
@@ -79,7 +88,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         })
     }
 
-    /// At the end of a bake, the leader lists the changes that it has `validated` without the hidden ones.
+    /// Takes the batch that the leader has validated at the end of a bake: the running changes without the hidden ones.
+    ///
+    /// An empty batch means that they are not valid alone, and then the hidden changes are accepted with them.
     pub(super) fn with_validated(mut self, validated: Option<&Batch>) -> Self {
         self.can_requeue_hidden &= validated.is_none_or(|batch| !batch.changes.is_empty());
         self
@@ -124,6 +135,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         if is_waiting && self.context.has(Feature::OneRollout) {
             return Ok(());
         }
+        // A hidden change does not finish its bake, so the end of the period is no reason to refuse an abort.
         if self.context.has(Feature::HiddenChanges) && !self.rollout.hidden(&self.namespace.path).is_empty() {
             return Ok(());
         }
@@ -225,6 +237,8 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         }
     }
 
+    /// Makes `batch` part of the last good values, and notes the outcome of each change that this ends. Hidden changes
+    /// return to the queue instead, if the others are valid without them.
     pub(super) fn accept(&mut self, batch: &BTreeSet<u64>) -> StoredText {
         let batch = &if self.can_requeue_hidden {
             self.rollout

@@ -33,7 +33,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     let lineage = context.existing_lineage(namespace)?;
     check_is_monitored(context, &lineage, namespace)?;
 
-    // The write may have been undone already, by the last version or beneath a temporary value.
+    // A repeated command is a no-op. Either the last version is an undo that went back to before this write, or the
+    // write was undone while a temporary value hid it, which only the key's `outcomes` record.
     let last = load_retained_version(context, namespace, key, context.last_version(namespace, key)?)?;
     let first_undone = last.restores.map_or(last.number - 1, |restored| restored + 1);
     let entry = context.non_plain_entry(namespace, key)?;
@@ -135,6 +136,7 @@ pub(super) fn take_back<V: StateView>(
         journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
     }
     journal.index_for_descendants(effect.as_ref());
+    // The mark makes the deploy count as failed. One that has passed a test stays delivered, even after its undo.
     if let Some(deploy) = DeployRecord::of_version(context.view, written).map_err(ApplyError::Storage)?
         && (deploy.progress(context.view).map_err(ApplyError::Storage)? != DeployProgress::Delivered
             || was_untested(context.view, namespace, deploy.index).map_err(ApplyError::Storage)?)

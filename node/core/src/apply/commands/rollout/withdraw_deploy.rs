@@ -1,4 +1,7 @@
 //! Takes back a deploy that is still rolling out. Nobody has reviewed it, so this needs no `workflow.autoUndo`.
+//!
+//! It restores the values that the deploy replaced. If the rules refuse that undo, it fails the deploy in its rollout
+//! instead, which withholds it from applications. A deploy that is unknown, delivered or failed is left alone.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
 //! The leader's timed steps for temporary changes. A step that fails is reported once, and tried again later.
+//!
+//! The leader proposes `PublishHeld` both to undo a published request whose `expiresAfter` has passed, and to check
+//! whether an approved standby change could still be activated. No client waits for the result. So a refusal is stored
+//! in the request as its `failure`, with an audit event and a webhook each time that its text changes.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
@@ -77,6 +81,7 @@ pub(super) fn recheck_standby<V: StateView>(
         supersede_approved(context, &mut journal, &mut standby, lineage, note)?;
         return Ok(journal.finish(Outcome::Request(Box::new(standby))));
     }
+    // This activation is only a test. Its journal is dropped, so nothing is published and its period does not matter.
     let (nodes, verdict) = (Principal::nodes(), command.verdict.as_ref());
     let (publisher, period) = (Publisher::LastApprover(&nodes), Period::from_secs(1));
     let trial = || publish_activation(context, &mut journal, (&standby, lineage), publisher, period, verdict);
@@ -100,6 +105,8 @@ fn attempt<T, V: StateView>(
     }
 }
 
+/// Stores and reports `failure`, unless the request already has the same one. `None` reports that a standby change can
+/// be activated again.
 fn set_failure<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
