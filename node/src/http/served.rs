@@ -2,6 +2,14 @@
 //!
 //! People get the published values. An application gets the last good view, plus the running changes if a stage has
 //! selected it.
+//!
+//! A rollout's attempt is one pass of a batch of changes through the stages, and the running changes are that batch.
+//! For example, while `rate-limit` goes from 100 to 1000, the selected pod reads 1000 (the view `canary`), the other
+//! pods read 100 (`held`), and a person reads 1000 (`live`). A switch is a moment at which a rollout changes what an
+//! application gets, although nothing is published.
+//!
+//! Activations of standby changes differ: an application that an attempt has given one to keeps it, even if that
+//! attempt ends. `kept_by` records those applications.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -126,6 +134,9 @@ impl Served {
     }
 
     /// The view of `application`, or without one that of a person.
+    ///
+    /// Of the rollouts of `namespace` and the ancestors that it inherits from, the nearest one that stages HTTP readers
+    /// applies.
     pub(crate) fn for_reader(
         namespaces: &Namespaces,
         application: Option<&Application>,
@@ -134,6 +145,7 @@ impl Served {
         let mut served = Self::default();
         for owner in inheritance_chain(iter_ancestry(namespaces, namespace)) {
             let Some(rollout) = &owner.rollout else { continue };
+            // A rollout that was removed counts too, so that the index that an application sees never falls.
             if application.is_some() {
                 served.switched_at = served.switched_at.max(rollout.switched_at);
             }
@@ -151,6 +163,7 @@ impl Served {
 
             let mut held = 0;
             for change in &rollout.changes {
+                // A paused change has passed its stages, and every application keeps it while its bake waits.
                 let mut has_everyone = change.is_paused() || (is_for_everyone && change.is_running());
                 if change.is_activation() {
                     let kept_by = change.kept_by.as_deref();

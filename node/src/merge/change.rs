@@ -1,4 +1,10 @@
-//! Makes a change in another value, or takes it out of a later one.
+//! Repeats a change in another value, for a promotion, or takes it out of a later value, for a revert.
+//!
+//! Both are three-way merges. For a change from `before` to `after`, a promotion merges `after` and the target with
+//! `before` as the base. A revert merges `before` and the later value with `after` as the base.
+//!
+//! Lines can merge cleanly and still be wrong, for example if they end up in another block of the file. The results are
+//! therefore also checked against the file's outline, which tells which setting each line is.
 
 use confman_core::ids::ConfigKey;
 use confman_core::places::{Edits, Fate, Outline};
@@ -64,6 +70,7 @@ impl<'a> ValueEdit<'a> {
             let merged = merge(self.key, Some(self.after), later, self.before)?;
             (merged.conflicts.is_empty() || later.value_type() == ValueType::Json).then_some(merged.value)?
         };
+        // A result that still has one of the edits is no revert, however cleanly it has merged.
         (self.edits().fate_in(Some(&reverted)) != Fate::Kept).then_some(reverted)
     }
 

@@ -1,6 +1,10 @@
 //! Removes what a sweep has replaced from this member's files: rewrites the state, replaces the snapshot, and then
 //! purges and rewrites the log. A rewrite waits until it fits the volume. Each step can be repeated, so a restart
 //! resumes it.
+//!
+//! A sweep is an erasure, a re-encryption or retention (`tasks/sweep.rs`). It changes rows, but their old bytes remain
+//! in the database files, the snapshot and the Raft log. Every member therefore runs this purge by itself once a sweep
+//! has finished.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -67,6 +71,8 @@ impl Purger {
         self.advance_log(index).await
     }
 
+    /// Takes the next step towards a log without the entries up to `index`: a snapshot that covers them, then Raft's
+    /// purge of them, then the rewrite of the log's files.
     async fn advance_log(&self, index: u64) -> anyhow::Result<()> {
         let [has_snapshot, is_purged] = {
             let metrics = self.raft.metrics();

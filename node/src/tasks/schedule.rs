@@ -4,6 +4,10 @@
 //!
 //! All inputs are replicated, so a new leader resumes immediately. The state machine rechecks the time and publishes a
 //! request only once, so an early or duplicate proposal is harmless.
+//!
+//! One command, `PublishHeld`, does all of this: the state machine takes whichever step is due for the request. This
+//! task only chooses the requests. To recount one is to rehearse that command, which is a dry run, and to propose it if
+//! the request would return to review, as it may after an approver has lost their role.
 
 mod expiries;
 
@@ -106,6 +110,7 @@ impl WaitingRequest {
         } else {
             RECOUNT_INTERVAL
         };
+        // Every request is counted again when the rules change. Only these are also counted at intervals.
         let is_polled = self.is_manual || self.required_approvals == 0;
         last.rules_revision != current.rules_revision || (is_polled && current.at > last.at + interval)
     }
@@ -156,6 +161,9 @@ impl Schedule {
             if waiting.retry_at > Some(instant) || is_held {
                 continue;
             }
+            // `is_held` marks a request that waits only for its time or the end of a freeze. One that needs approvals
+            // by members of a forge's teams is published by the pull request check instead, which reads those teams
+            // anew.
             if let Some(request) = view.request(id)?
                 && request.is_held
                 && !view
@@ -283,6 +291,8 @@ fn rehearse(validator: &Validator, id: &RequestId) -> Result<Option<PublishReque
     Ok(None)
 }
 
+/// Returns whether `request` must still wait at `time`: for its own schedule or freeze, or for the freeze of a
+/// descendant whose inherited values it changes.
 fn changes_frozen_values(
     view: &SnapshotView<'_>,
     request: &PublishRequest,

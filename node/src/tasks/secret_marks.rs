@@ -1,5 +1,9 @@
 //! Finds out which keys the schemas mark as secret, at the start and after each change of a schema, so that reads do not
 //! have to compile the schemas of other teams.
+//!
+//! A schema's marks say which keys it makes secret. They also apply to the keys that its namespace inherits, so a read
+//! of `/shop` depends on the schemas of all descendants. This task only fills the validator's cache of them. The node
+//! is not ready until the first pass is done.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -42,7 +46,8 @@ impl Preloaded {
     /// A schema that cannot be read is passed over: reads then hide the values concerned.
     fn load(&self, validator: &Validator) {
         let (index, owners) = validator.state.read(|view| {
-            // The marks of the root's descendants are those of nearly all schemas.
+            // After a few changes, loading the root is enough, since the marks of its descendants cover nearly all
+            // schemas. Otherwise every namespace is loaded.
             let owners = if self.is_close_to(view) {
                 vec![NamespacePath::root()]
             } else {

@@ -2,6 +2,10 @@
 //!
 //! A step reads one page of rows and proposes those that the sweep would change. No cursor is stored: a new leader
 //! reads from the start, and finds only what is left to do.
+//!
+//! A pass is one walk over all tables that can have affected rows. A changed row's old bytes remain in each member's
+//! files, so a sweep ends with `FinishSweep`, after which each member rewrites them. That is the purge
+//! (`raft/purge.rs`), and it needs free disk space.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -116,6 +120,8 @@ impl Sweeper {
         }
     }
 
+    /// Makes the passes of `sweep`, and finishes it once the members can purge.
+    ///
     /// `swept` has the sweeps that only wait for their purge, each with the number of rows that it has skipped.
     async fn advance(&self, sweep: &Sweep, swept: &mut BTreeMap<Sweep, u64>) -> Result<(), SweepError> {
         let skipped = match swept.remove(sweep) {

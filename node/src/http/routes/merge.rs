@@ -1,4 +1,9 @@
 //! Merges an edit of an earlier version of a key with its permanent value.
+//!
+//! For example, Ada edits version 3 of a file while Bob publishes version 4. Her client posts the edit with its base
+//! version to `/api/v1/merge`, and gets a value with both changes, or the conflicts. Nothing is stored.
+//!
+//! The permanent value is the published one without temporary changes, which are those that expire.
 
 use axum::body::Body;
 use confman_api::diff::DiffView;
@@ -38,6 +43,10 @@ pub(crate) async fn merge(app: &App, ctx: &RequestContext, body: Body) -> Result
     Ok(response)
 }
 
+/// Merges the edited value, `ours`, with what has been published since its base version.
+///
+/// The outcome is `Current` if the edit can be submitted as it is, and `Merged` if the result has both changes. A
+/// secret or a deletion is never merged, so it is a `Conflict` as a whole if the value has permanently changed since.
 fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>) -> Result<MergeView, ReadError> {
     let (view, namespace, key) = (gate.view, &edit.namespace, &edit.key);
     let later = superseding_version(view, namespace, key, edit.base_version)?;
@@ -50,6 +59,7 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
 
     let base = view.version(namespace, key, edit.base_version)?;
     let last = view.version(namespace, key, target.number)?;
+    // Version 0 stands for a key that had no value. Any other base may no longer be stored.
     let is_base_known = base.is_some() || edit.base_version == 0;
 
     // A secret is not even compared with the edit, since the outcome would confirm a guess.
@@ -64,6 +74,7 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
     let merged = merged.filter(|merged| may_conflict || merged.conflicts.is_empty());
     let (outcome, conflicts) = match &merged {
         None if is_current || !may_conflict => (MergeOutcome::Current, Vec::new()),
+        // The empty JSON Pointer names the whole value.
         None => (MergeOutcome::Conflict, vec![String::new()]),
         Some(merged) if merged.conflicts.is_empty() => (MergeOutcome::Merged, Vec::new()),
         Some(merged) => (MergeOutcome::Conflict, merged.conflicts.clone()),

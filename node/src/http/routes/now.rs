@@ -1,4 +1,12 @@
 //! Lists what is going on in the namespaces that the caller may read, each item with its next action.
+//!
+//! This serves `/api/v1/now`: unfinished rollouts, failed deploys, temporary changes, requests that wait for the
+//! caller, freezes and recent automatic undos. An entry is one change in a rollout's ledger, and a switch is an
+//! activated standby change.
+//!
+//! To find an item's action, `ActionFinder` rehearses commands: it tries them against the state machine without storing
+//! anything. That is expensive and clients poll this route, so the rehearsals are limited, and an item may have no
+//! action.
 
 mod standby;
 mod undone;
@@ -187,6 +195,8 @@ impl Collector<'_, '_> {
         }
     }
 
+    /// Builds the item for `change` in the rollout of `owner`. The change may have been published in another namespace,
+    /// and the caller may be able to read only one of the two.
     fn describe_entry(
         &mut self,
         owner: &ConfigNamespace,
@@ -235,6 +245,10 @@ impl Collector<'_, '_> {
         Ok(item)
     }
 
+    /// Chooses the one action that `item` offers. `fix` is a later change that replaces a value of the failed `change`.
+    ///
+    /// A promotion that the caller can make alone comes first. If there is a fix, only promoting that is offered.
+    /// Otherwise the action is the quickest of an undo, an abort and a revert.
     fn add_action(
         &self,
         item: &mut NowItem,
@@ -259,7 +273,8 @@ impl Collector<'_, '_> {
             return Ok(());
         }
         item.action = self.finder.way_back(self.view, owner, change)?;
-        // A failed change is withheld already, so sending it again is never the next step. A switch has yet to spread.
+        // A failed change is withheld already, so a retry is not suggested. The exception is a failed activation that
+        // the caller cannot take back: it has yet to reach the remaining applications.
         if item.action.is_none() && change.has_failed() && change.is_activation() {
             item.action = self.finder.way_forward(self.view, owner, change)?;
         }
@@ -372,6 +387,7 @@ fn needs_promotion(owner: &ConfigNamespace, rollout: &Rollout, change: &Withheld
     if change.is_running() {
         return !has_operator || rollout.promotion.is_some() || is_in_manual_stage(owner, rollout);
     }
+    // A correction that keeps a part of a failed change does not start until a reviewer promotes it.
     let keeps_failed_part = rollout
         .changes
         .iter()

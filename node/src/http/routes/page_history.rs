@@ -1,4 +1,8 @@
 //! Shares the layers of keys among the rows of one page, so that many requests for one key read its history once.
+//!
+//! A layer is what one change has made of a key: a value or a deletion. A reader can get an older layer than the
+//! published one while a rollout withholds the newer change, or once a temporary change ends. A list of requests needs
+//! the layers for each row, for example to tell whether an activation is still in effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -20,6 +24,7 @@ const MAX_KEPT_KEYS: usize = 5_000;
 /// The namespace and the name of a standby change.
 type Switch = (NamespacePath, Option<String>);
 
+/// Caches what the rows of one response read from one snapshot.
 pub(super) struct PageHistory<'a, 'v> {
     pub(super) view: &'a SnapshotView<'v>,
     pub(super) history: History<'a, SnapshotView<'v>>,
@@ -55,7 +60,8 @@ impl<'a, 'v> PageHistory<'a, 'v> {
         Ok(layers)
     }
 
-    /// Like [`PublishRequest::can_be_served`].
+    /// Returns whether some reader has a value of the published `request`, or can get it when a later change ends. Like
+    /// [`PublishRequest::can_be_served`], with cached layers.
     pub(super) fn can_be_served(&mut self, request: &PublishRequest) -> Result<bool, ReadError> {
         request.can_be_served_from(|key| self.layers(&request.namespace, key))
     }

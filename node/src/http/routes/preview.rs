@@ -2,6 +2,10 @@
 //!
 //! A preview starts from the permanent values, as the request's diff does. It shows the secrets that the view has
 //! already, but no value that the diff masks.
+//!
+//! For example, `GET /api/v1/effective/shop?request=ID` shows the values of `/shop` as if that request were published.
+//! The permanent values are the published ones without temporary changes. The preview is built in two steps:
+//! `stored_values` hides what the request deletes, and `new_versions` adds what it sets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -87,6 +87,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             vec![namespace.clone()]
         };
 
+        // `served` names the keys that are rendered at an earlier version than the published one. With `revision`, the
+        // view is the last good values plus the rollout's changes whose log indexes are in `changes`.
         let served = if let Some(revision) = revision {
             let stored = view.stored_rollout(&namespace)?;
             let Some(rollout) = stored.filter(|rollout| rollout.revision == revision) else {
@@ -97,6 +99,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             Served::for_projection(view.namespaces(), &namespace).held_values(view)?
         };
 
+        // Only rollouts from before cluster version 5 name log entries to leave out.
         let held = if without.is_empty() {
             served
         } else {
@@ -120,6 +123,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             return Ok(Err(projection_too_large()));
         };
 
+        // A deploy is merged into the files as they are without temporary changes, so those are returned too.
         let mut beneath = BTreeMap::new();
         if format == ProjectionFormat::Keys {
             let served = ServedView {
@@ -149,6 +153,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     })
 }
 
+/// Identifies the log that the response's indexes belong to. A restore from a backup or a quorum recovery begins a new
+/// history.
 fn store_history(state: &StateReader, last_index: u64) -> Option<StoreHistory> {
     let cluster = state.cluster()?;
     let recovery = cluster.recoveries.last();

@@ -1,5 +1,8 @@
 //! Lists the publications (log entries) that changed a projection's values, so that the operator knows which publish
 //! request it is rolling out.
+//!
+//! For example, a request that sets two keys is one publication, and its undo is another. Publications are not stored.
+//! They are rebuilt from the versions of each key, grouped by the log index that wrote them.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -70,6 +73,10 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
     reply::json(&Items { items: items.await? })
 }
 
+/// Groups the versions that were published in `range` by log index.
+///
+/// `layers` are the namespaces that provide the projection's values, nearest first. With `limit_to_request`, only the
+/// keys of that request are read.
 fn find_publications(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],
@@ -106,6 +113,7 @@ fn find_publications(
                 let Some(version) = version.filter(|version| version.position.index >= *range.start()) else {
                     break;
                 };
+                // The projection gets this key from another namespace, so none of these versions is listed.
                 if age == 0 && is_overridden(view, layers, layer, &key)? {
                     break;
                 }
@@ -125,6 +133,8 @@ fn find_publications(
 
                     publication.is_replaced |= is_replaced;
                     publication.replaced_keys += usize::from(is_replaced);
+                    // A key is hidden if only temporary changes have replaced it, so that this value returns when they
+                    // end.
                     if is_replaced && requeues_hidden {
                         let top = history.top(namespace, &key)?;
                         let permanent = history.permanent_up_to(namespace, &key, top.number)?;

@@ -1,5 +1,9 @@
 //! Serves the Spring Cloud Config read protocol: selects the namespaces of an application and its profiles, and returns
 //! their keys.
+//!
+//! For example, `/spring/shop/orders/prod` asks for the application `orders` below the root `/shop`, with the profile
+//! `prod`. Its property sources are `/shop/orders/prod`, `/shop/orders` and the ancestors that those inherit from,
+//! highest precedence first. `/spring/shop/orders-prod.yml` returns the same keys merged into one file.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,9 @@
 //! Enforces a port's connection limit, and tracks the requests and watches in flight on each connection.
+//!
+//! A connection takes a slot when it is accepted. One that finds none is over the limit, and briefly serves only health
+//! probes. While a connection carries a watch or a long poll, it is parked: it gives up its slot, and the watch limit
+//! bounds it instead. Afterwards it needs a slot again, or a place in the reserve if it is between two long polls. With
+//! neither it is evicted, which closes it after its current requests.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -312,6 +317,7 @@ impl InFlightRequest {
             connection.slot.lock(),
             connection.requests_started.load(Ordering::Relaxed),
         );
+        // A place in the reserve lasts only until the next request, and that has begun.
         if slot.reserved.as_ref().is_some_and(|it| it.requests_started != started) {
             connection.find_slot(&mut slot);
         }

@@ -1,4 +1,9 @@
 //! Checks one request against the forge, and proposes the result if it changes anything.
+//!
+//! A check has one of three results. It is verified if merged pull requests account for the request, and the state
+//! machine then gets their reviews as evidence. Otherwise the request is not covered, or the forge is unavailable, and
+//! the check reports the reason. Such a report also names the writers that could be found. They put the values on the
+//! branch, and so may not approve the request.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -42,10 +47,12 @@ struct Inputs {
     digest: Digest,
     source: PullRequestSource,
     forge: Option<Forge>,
+    /// The request and the values that it would replace, as far as pull requests must account for them.
     baseline: Result<Baseline>,
     /// An approved request only has to stay equal to the branch until it is published.
     is_approved: bool,
     cluster_version: u16,
+    /// The ID that the repository must have, from the settings or from its first use.
     pinned_id: Option<u64>,
     /// The IDs of the accounts whose approvals are recorded.
     approvers: BTreeSet<i64>,
@@ -86,6 +93,7 @@ impl Checker {
         };
 
         // The request is not verified. What remains is to report why, and who wrote the change.
+        // A forge that has just timed out is not asked for the writers.
         let is_silent = error == CheckError::unavailable(TIMED_OUT);
         let check = error.into_check(&inputs.source.forge);
         let is_unavailable = matches!(check, PullRequestCheck::ForgeUnavailable(_));

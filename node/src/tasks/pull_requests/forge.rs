@@ -1,5 +1,10 @@
 //! Reads a repository on a forge. Gitea's API follows GitHub's, so most of this is shared, and `dialect` names the
 //! differences.
+//!
+//! The manifest is the `ConfigSet` that the files in `workflow.pullRequests.files` render to at one commit. For a
+//! merged pull request, `Repository::change` finds what it changed in the manifest, and `Repository::describe` finds
+//! who wrote that change and which change each approver saw. The record of pushes is the forge's own log of who moved
+//! which branch, and when (`pushes`).
 
 mod api;
 mod attribution;
@@ -172,6 +177,8 @@ pub(super) struct Repository<'a> {
     api: Api<'a>,
     teams: Arc<TeamReadings>,
     dialect: &'static dyn Dialect,
+    /// True from cluster version 4 on. Only those who changed the values count as writers then (`attribution`), rather
+    /// than everyone who pushed to the pull request.
     is_by_content: bool,
     pub(super) source: &'a PullRequestSource,
 }
@@ -340,6 +347,7 @@ impl Repository<'_> {
             self.participants(pull, last, approved_at).await?
         };
         let pushers = writers.is_complete.then_some(writers.pushers);
+        // The evidence is established if all pushers are known, and so is the change that each current approval saw.
         let mut is_established = pushers.is_some();
 
         // Only an approval that is its reviewer's latest review is matched with the change that it saw.

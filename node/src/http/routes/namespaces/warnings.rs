@@ -1,4 +1,8 @@
-//! Warns about what a change of settings leaves behind.
+//! Computes the warnings about a namespace's settings, for reads and writes of the namespace.
+//!
+//! A warning refuses nothing. It points out a consequence that an admin may not expect: for example, an approver rule
+//! that nobody can meet, or an open request that this write has withdrawn. A lineage is a namespace followed by its
+//! ancestors.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -119,6 +123,7 @@ pub(super) fn on_read(
     Ok(warnings)
 }
 
+/// Warns of the descendants whose review rules block deploys to `path`. Empty unless the caller may read `path`.
 fn readable_blocked_deploys(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
@@ -131,7 +136,8 @@ fn readable_blocked_deploys(
     blocked_deploys(view, path, Audience::Caller(&may_read))
 }
 
-/// The requests for the settings of `path`, unless its subtree has more than one page of a listing scans.
+/// Returns the requests that change the settings of `path`, open or closed. Returns `None` if its subtree has too many
+/// requests to scan them all.
 fn settings_requests(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Option<Vec<PublishRequest>>, ReadError> {
     let range = RequestRange {
         below: path,
@@ -171,6 +177,7 @@ fn requested_schema(view: &SnapshotView<'_>, namespace: &ConfigNamespace) -> Res
     Ok(namespace.settings.governance.schema.clone())
 }
 
+/// Returns the audit events with `action` that the log entry `index` has written in the subtree of `path`.
 fn events_at(
     view: &SnapshotView<'_>,
     path: &NamespacePath,
@@ -205,6 +212,7 @@ fn submission_index(view: &SnapshotView<'_>, path: &NamespacePath, index: u64) -
     Ok(submission.map_or(index, |step| step.position.index))
 }
 
+/// Warns of each open request that was withdrawn when the change that took effect at log `index` was submitted.
 fn withdrawn_requests(view: &SnapshotView<'_>, path: &NamespacePath, index: u64) -> Result<Vec<Warning>, ReadError> {
     let index = submission_index(view, path, index)?;
     let events = events_at(view, path, index, AuditAction::RequestWithdrawn)?;

@@ -1,4 +1,10 @@
 //! Finds what the files of a projection would be without temporary changes. A deploy is merged into those.
+//!
+//! For example, an activated standby change replaces `routes.yaml` for an hour. The projection has the temporary file,
+//! and this module finds the one that returns when the hour is over.
+//!
+//! In `ServedView`, `layers` are the namespaces that provide the values. In a key's history, a layer is what one change
+//! has made of that key. It is unsettled while that change is temporary, or a rollout has not finished with it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,12 +24,14 @@ use confman_store::{PageBudget, ReadError, SnapshotView};
 use super::folder::Folder;
 use crate::validate::is_withheld_from_projection;
 
+/// The permanent version of each key that a temporary change alters; `None` if the key then has no value.
 type PermanentVersions = BTreeMap<ConfigKey, Option<Version>>;
 
 /// The view that a projection renders.
 pub(super) struct ServedView<'a> {
     pub(super) layers: &'a [NamespacePath],
     pub(super) folder: &'a Folder,
+    /// The keys that a rollout serves at an earlier version than the published one.
     pub(super) held: Option<&'a HeldValues>,
     /// The changes that its stage gets beyond the last good view.
     pub(super) changes: &'a BTreeSet<u64>,
@@ -42,7 +50,8 @@ impl ServedView<'_> {
         let own = self.layers.iter().max_by_key(|path| path.as_str().len());
         let ancestry = own.map(|own| lineage(view.namespaces(), own)).unwrap_or_default();
         let withheld = withheld_from_config_maps(&ancestry);
-        // A deleted key has no version in the view, but its entry is not plain.
+        // Collect the keys that may have a temporary change. A temporarily deleted key has no version in the view, so
+        // it is found among the described keys: those whose stored entry says more than their live version.
         let expiring = self.versions.iter().filter(|version| version.expiry.is_some());
         let mut keys: BTreeSet<_> = expiring.map(|version| version.key.clone()).collect();
         for path in self.layers {
@@ -97,6 +106,8 @@ impl ServedView<'_> {
         if served.temporary.is_none() {
             return Ok(None);
         }
+        // The permanent value is the newest permanent layer beneath the served one that this stage gets. If the stage
+        // gets none of the unsettled layers, it is the settled one.
         let is_included = |change: &WithheldChange| change.is_paused() || self.changes.contains(&change.index);
         let included = stack.unsettled.iter().find(|(layer, unsettled)| {
             layer.original < served.original && layer.temporary.is_none() && is_included(&unsettled.change)

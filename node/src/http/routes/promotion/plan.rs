@@ -1,4 +1,8 @@
 //! Merges the edits of a request with the last good values of another namespace.
+//!
+//! This is the second step of promoting a request to another environment, after `source` has read its edits. For
+//! example, a request changed one line of a file in `/staging`. The plan makes the same edit in the file of `/prod` and
+//! keeps that file's other lines, or reports a conflict. Nothing is stored.
 
 use std::collections::BTreeMap;
 
@@ -34,6 +38,7 @@ const MAX_MERGE_COST: usize = 4 * MAX_LINES * MAX_LINES;
 const OPENING_MARKER: &str = "<<<<<<< the request";
 const CLOSING_MARKER: &str = ">>>>>>> the target";
 
+/// What the request did to one key at its source. `None` stands for no value.
 struct Edit {
     before: Option<ConfigValue>,
     after: Option<ConfigValue>,
@@ -85,6 +90,11 @@ fn parse(value: Option<&PromotedValue>) -> Result<Option<ConfigValue>, Problem> 
     parsed.map_err(|error| body::invalid_value_problem(&error).field("edits"))
 }
 
+/// Sorts each edit into the plan's changes, conflicts or secrets. An edit that the target already has is left out.
+///
+/// Three values of the target matter. `live` is the published one, `permanent` is that without temporary changes, and
+/// `good` is that without failed changes too. The edit is applied to `good`. If it would change a key that has a
+/// temporary value, that is a conflict.
 fn plan_edits(
     gate: &Gate<'_, '_>,
     target: &NamespacePath,
@@ -168,6 +178,7 @@ fn last_good<'v>(
     Ok(if has_failed { found } else { permanent.cloned() })
 }
 
+/// Identifies a version among those of several namespaces.
 fn origin(version: &Version) -> (&NamespacePath, u64) {
     (&version.namespace, version.number)
 }

@@ -1,4 +1,11 @@
 //! Reads what there is to promote, and how far it got at its source.
+//!
+//! This is the first step of promoting to another environment; `plan` then merges the result into the target. For
+//! values, it reports the delivery of each key, such as "delivered" or "rolling out". For a request, it also returns
+//! each key's value before and after, and refuses a request that was temporary, undone or reverted, or has failed.
+//!
+//! A place is one setting within a value, such as a directive in a file. A later value has dropped an edit if that
+//! place is again as it was before the request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -224,9 +231,11 @@ fn is_partly_dropped(
     } else {
         history.permanent_up_to(namespace, key, top.number)?
     };
+    // No later change counts for this key, so none can have dropped anything.
     if Some(own.index) <= request.published_index() {
         return Ok(false);
     }
+    // The key has been deleted since. That drops the change only if the request had created the key.
     if own.digest.is_none() {
         let own_before = history.permanent_at(namespace, key, change.base_version)?;
         return Ok(own_before.digest.is_none() && change.value.is_some());

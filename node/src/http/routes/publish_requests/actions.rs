@@ -1,5 +1,12 @@
 //! Finds what the caller can do with a request or a rollout. It has no rules of its own: each command is tried against
 //! the state machine, and nothing is stored.
+//!
+//! Such a trial is called a rehearsal. If it succeeds, the response offers the action, with the `kubectl confman`
+//! command that performs it.
+//!
+//! A way back takes a change from applications. From the quickest to the slowest, these are an undo, an abort of the
+//! change in one rollout, and a revert, which is a new request that needs review. A way forward promotes the change in
+//! a rollout, or retries it after a failure.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,9 +47,10 @@ const MAX_ENTRIES: usize = 10;
 /// After this many rehearsals, a list that is polled starts none for its further rows.
 pub(in crate::http::routes) const MAX_POLLED_REHEARSALS: usize = 8;
 
+/// An action, or `None` if the caller cannot take it now.
 type Offer = Result<Option<ActionView>, ReadError>;
 
-/// It remembers its answers, so use it with one snapshot only.
+/// Finds the actions of one caller. It remembers its answers, so use it with one snapshot only.
 pub(in crate::http::routes) struct ActionFinder {
     pub(in crate::http::routes) caller: AuthenticatedCaller,
     validator: Validator,
@@ -69,6 +77,7 @@ impl ActionFinder {
         self.rehearsals.get()
     }
 
+    /// Tries `command` without storing anything. Returns `None` if it does not pass validation.
     fn rehearse(
         &self,
         view: &SnapshotView<'_>,
@@ -205,6 +214,8 @@ impl ActionFinder {
         undo.or(revert)
     }
 
+    /// Offers to promote `change` in the rollout of `owner`, or to retry it if it has failed. A failed change gets no
+    /// offer once a later change replaces one of its values.
     pub(in crate::http::routes) fn way_forward(
         &self,
         view: &SnapshotView<'_>,
@@ -253,6 +264,7 @@ impl ActionFinder {
         let command = decision_command(Decision::Undo, request.id.clone(), review);
         let works = match self.rehearse(view, command)? {
             Some(Ok(_)) => true,
+            // The rehearsal counts as HTTP, but this caller would undo through the request's Kubernetes object.
             Some(Err(Rejection::ChannelClosed { .. })) if self.is_kubernetes_login => {
                 confman_core::apply::undoable_until(view, request, now())?.is_some()
             }
@@ -261,6 +273,7 @@ impl ActionFinder {
         Ok(works.then(|| offer(ActionKind::Undo, request)))
     }
 
+    /// Offers to activate a standby change or to end its activation, as `kind` says.
     fn switch(&self, view: &SnapshotView<'_>, request: &PublishRequest, kind: ActionKind) -> Offer {
         if !self.may(view, Action::Publish, &request.namespace) {
             return Ok(None);
@@ -330,6 +343,7 @@ impl ActionFinder {
             action.command.push_str(" --resolve");
         }
 
+        // The rehearsed request was published at once. Only a revert that would stay open is offered.
         if revert.state == RequestState::Published {
             return Ok(None);
         }
@@ -386,6 +400,7 @@ impl ActionFinder {
         Ok((revert.state != RequestState::Superseded).then_some(revert))
     }
 
+    /// Offers to abort, promote or retry `change` in the rollout of `owner`, as `kind` says.
     fn decide(
         &self,
         view: &SnapshotView<'_>,
@@ -431,6 +446,7 @@ impl ActionFinder {
             return Ok(None);
         };
 
+        // A decision that is accepted but moves nothing waits for a second reviewer, as skipping a soak does.
         let has_moved = !decided.is_empty() || revision != rollout.revision;
         let stored = request.as_ref().map_or(Ok(None), |id| view.request(id))?;
         let name = stored.as_ref().and_then(object_name);
@@ -455,7 +471,8 @@ impl ActionFinder {
         }))
     }
 
-    /// The state machine sees the caller's login as one over HTTP, although their decision would come through an object.
+    /// Returns whether the caller would decide on `request` through its Kubernetes object. A rehearsal always counts as
+    /// HTTP, so it can be refused for a channel that the caller would not use.
     fn decides_in_kubernetes(&self, request: &PublishRequest) -> bool {
         self.is_kubernetes_login && request.review_stamp_binding().is_some()
     }

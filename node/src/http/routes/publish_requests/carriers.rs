@@ -1,4 +1,11 @@
 //! Finds the later changes that have values or lines of a request, and so keep them when it is aborted or undone.
+//!
+//! Such a change is called a carrier. For example, request A adds a bad line to a file, and request B then edits
+//! another line of it. B's value still has the bad line, so aborting A does not remove it. A descendant's override that
+//! has copied the line is a carrier too, and so is an open request that would publish it again.
+//!
+//! A place is one setting within a value. Its `Fate` in a later value is `Kept` if it is as the request left it,
+//! `Dropped` if it is as before the request, and otherwise `Edited`. A layer is what one change has made of a key.
 
 use std::collections::BTreeMap;
 
@@ -54,8 +61,11 @@ pub(in crate::http::routes) async fn after_taking_back(
     found.await.unwrap_or_default()
 }
 
-/// The next edit of a file carries the one before as a matter of course, and a revert takes the lines out of it too. So
-/// it is listed only once `request` has failed or ended.
+/// Lists the carriers of `request`; none unless it is published.
+///
+/// The next permanent edit of a file in the same namespace normally has the request's lines, and a revert takes them
+/// out of it too. It is therefore listed only if `request` has failed, was undone or is temporary. Temporary changes
+/// and the overrides of descendants are listed in any case.
 pub(super) fn find(
     view: &SnapshotView<'_>,
     finder: &ActionFinder,
@@ -131,7 +141,8 @@ fn requests_after(
     Ok(page.items)
 }
 
-/// Returns the highest fate in `value` among the places that are closer to `edits` than they were `earlier`.
+/// Returns what `value` has newly taken from `edits`: the highest fate among the places whose fate is higher than it
+/// was `earlier`. The order is `Dropped`, `Edited`, `Kept`.
 fn new_fate(edits: &Edits, value: &ConfigValue, earlier: &BTreeMap<Place, Fate>) -> Fate {
     let fates = edits.fates_in(Some(value)).into_iter();
     let closer = fates.filter(|(place, fate)| earlier.get(place) < Some(fate));
@@ -211,7 +222,8 @@ impl Search<'_, '_> {
         Ok(())
     }
 
-    /// Comes last, so that an edit never displaces a carrier. It offers no way back, because the edit may be the fix.
+    /// Adds the later changes that edited the request's settings again. They come last, so that they never displace a
+    /// carrier, and get no action, because such an edit may be the fix.
     fn add_edited(&mut self) {
         let what = "edits the same settings, which does not stop it; check that it keeps nothing unwanted";
         for (id, namespace, key) in std::mem::take(&mut self.edited) {
@@ -276,7 +288,8 @@ impl Search<'_, '_> {
         )))
     }
 
-    /// Loads the value that a descendant had before the request. The lines that it had then are no copies.
+    /// Loads the value that a descendant had before the request. Lines that it already had then were not copied from
+    /// the request.
     fn earlier_override(
         &mut self,
         namespace: &NamespacePath,
@@ -292,6 +305,8 @@ impl Search<'_, '_> {
         Ok(None)
     }
 
+    /// Offers the action that removes a carrier's copy: undoing the carrier if it is temporary, and otherwise reverting
+    /// the request in the carrier's namespace.
     fn way_back(&self, namespace: &NamespacePath, layer: &Layer) -> Result<Option<ActionView>, ReadError> {
         let view = self.gate.view;
         if layer.temporary.is_some()

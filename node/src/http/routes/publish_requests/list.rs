@@ -1,4 +1,8 @@
 //! Lists the publish requests of the namespaces that the caller may read, newest first.
+//!
+//! There are four kinds of list. `waiting-for=me` is the inbox: the open requests that the caller can move on.
+//! `waiting-for=author` has the caller's own requests that need attention, such as a rejected one. `state=active` has
+//! the activations of standby changes that are in effect. Any other query scans the requests and filters them.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -189,7 +193,8 @@ impl RequestListQuery {
         };
         let with_role = Subtrees::allowing(view, &self.actor, action);
         let naming = Subtrees::new(view.namespaces_with_rules_naming(&self.actor.person));
-        // No index has the closed requests that have asked for the caller from above.
+        // An approver rule that names the caller can involve them in a request of an ancestor. No index finds those
+        // requests once they are closed, so the whole subtree is scanned.
         let lists_closed = !self.is_open_only() && !self.is_active;
         let whole = Some(&self.subtree).filter(|_| lists_closed && !naming.roots().is_empty());
         let roots = with_role.roots().iter().chain(naming.roots()).chain(whole);
@@ -263,11 +268,13 @@ impl RequestListQuery {
             Cow::Owned(request.with_current_rules(view, &lineage)?)
         };
         let (identity, login) = (&cluster.identity, &self.actor.login);
+        // An API key that belongs to one of the request's authors is not asked to review it.
         if request.state == RequestState::PendingReview
             && is_key_of_contributor(view, request, identity, &login.principal)?
         {
             return Ok(None);
         }
+        // An urgent request also awaits those whose approval would help it to pass a freeze.
         if request.terms.urgent {
             let effect = request.compute_effect(view, &lineage)?;
             let freezes = request.freezes_to_pass(&lineage, effect.as_ref(), cluster, now());
@@ -285,7 +292,8 @@ impl RequestListQuery {
         Ok((!is_held && !item.outdated).then_some(item))
     }
 
-    /// Each page repeats the search, since a newer request can deal with an older one.
+    /// Lists the caller's own requests that need attention. Each page repeats the whole search, since a newer request
+    /// can follow up on an older one, which then needs none.
     fn read_author_page(
         &self,
         view: &SnapshotView<'_>,

@@ -1,4 +1,8 @@
 //! Computes the changes that restore a namespace to an earlier time.
+//!
+//! This serves `restoreTo` in a new request. The audit log tells which keys have changed since that time, and which
+//! version each had then. The request sets each back to that version, or deletes it if it had no value. Temporary
+//! changes that were in effect at that time are not restored.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -93,13 +97,15 @@ fn compute_restore_plan(
     for (key, (number, audited_digest)) in earlier {
         let mut target = history.permanent_at(namespace, &key, number)?;
         if target.is_lost && target.number == number {
-            // The audit log still tells whether the version is needed.
+            // Retention or an erasure has removed the value. The audit log still has its digest, which tells whether
+            // the key differs from it at all.
             target.digest = audited_digest;
             target.is_lost = false;
         }
 
         let top = history.top(namespace, &key)?;
         let is_changed = permanent_layer(view, namespace, &key)?.digest != target.digest;
+        // A key is also restored if only a temporary change, published after `time`, makes it differ.
         let is_covered_since = top.original > number && top.digest != target.digest;
         if is_changed || is_covered_since || target.is_lost {
             let version = if target.digest.is_some() || target.is_lost {

@@ -1,5 +1,14 @@
 //! Computes the changes that revert a published request: today's values without that request, and without the failed
 //! changes that it had replaced.
+//!
+//! A revert is a new request, and is reviewed like any other. If a key still has the request's value, it returns to the
+//! version before. If a later change has edited another line of the same file, a three-way merge takes out only the
+//! request's lines. If that conflicts, the response has the file with conflict markers, and the client submits it again
+//! in `resolved`.
+//!
+//! A layer is what one change has made of a key. It is unsettled while that change is temporary or a rollout has not
+//! finished with it, and the settled layer is the newest one beneath all those. A `Fate` tells whether a later value
+//! has kept the request's edits, edited them again, or dropped them.
 
 use confman_api::merge::{ConflictedFile, has_conflict_markers};
 use confman_api::problem::{Problem, ProblemType};
@@ -120,6 +129,7 @@ fn put(key: ConfigKey, value: ConfigValue, expected_version: u64) -> KeyChange {
 /// The changes that revert a request, or else why there are none.
 type RevertPlan = Result<Vec<KeyChange>, Refusal>;
 
+/// Why a revert cannot be computed.
 pub(super) enum Refusal {
     Explained(String),
     Conflicts(Vec<EditedFile>),
@@ -191,7 +201,10 @@ pub(super) struct EditedFile {
     fate: Fate,
 }
 
-/// The changes in `resolved` are taken as they are.
+/// Plans the revert of `request` in `namespace`, key by key. The changes in `resolved` are taken as they are.
+///
+/// A conflict in one key refuses the whole plan. A key in which nothing is left of the request is skipped. Before
+/// cluster version 5, a revert in the request's own namespace merges nothing, and only restores the earlier versions.
 pub(super) fn plan_revert(
     gate: &Gate<'_, '_>,
     request: &PublishRequest,
@@ -287,6 +300,7 @@ enum Target {
     Merged(ConfigValue),
 }
 
+/// The result of taking the request out of one key.
 enum Reverted {
     To(Target),
     /// Later changes have replaced all that the request did to the key.
@@ -308,8 +322,11 @@ struct Planner<'a, 'g, 'v> {
 }
 
 impl Planner<'_, '_, '_> {
-    /// Starts from the value that readers are expected to end up with or, if a rollout has yet to deliver that and it
-    /// lacks the request, from the one that they have.
+    /// Chooses the layer of the key from which to take the request out.
+    ///
+    /// That is the value that readers are expected to end up with: the newest unsettled layer that is the request's
+    /// own, or is permanent and has not failed. If there is none, or nothing of the request is left in it, the settled
+    /// layer is used, since readers have that one until the rollout ends.
     fn revert_key(&mut self, change: &RequestedChange<'_>) -> Result<Reverted, ReadError> {
         let Some(stack) = self.history.stack(self.namespace, change.key, &self.withheld)? else {
             let top = self.history.top(self.namespace, change.key)?;
@@ -338,6 +355,8 @@ impl Planner<'_, '_, '_> {
         }
     }
 
+    /// Takes the request's `change` out of the value of `layer`. An unchanged value returns to the layer beneath it,
+    /// and an edited one is merged.
     fn revert_in(&mut self, layer: &Layer, change: &RequestedChange<'_>) -> Result<Reverted, ReadError> {
         let key = change.key;
         // Recognising a descendant's copy of a secret would confirm a guess.
@@ -349,6 +368,7 @@ impl Planner<'_, '_, '_> {
         if let Some(beneath) = self.beneath_same_value(layer, change)? {
             return Ok(Reverted::To(Target::Earlier(beneath)));
         }
+        // The layer is older than the request, or the request deleted the key and it has been written again since.
         if Some(layer.index) < self.request.published_index() || change.value.is_none() {
             return Ok(Reverted::NothingLeft);
         }
@@ -365,7 +385,7 @@ impl Planner<'_, '_, '_> {
         };
         let edits = Edits::between(key, before.as_ref(), Some(after));
         let fate = edits.fate_in(Some(&current));
-        // A descendant's other value is its own, and no edit of the request's.
+        // In a descendant, only a copy of the request's edits is taken out. Any other value is the descendant's own.
         if self.namespace != source && fate != Fate::Kept {
             return Ok(Reverted::NothingLeft);
         }
@@ -437,6 +457,7 @@ impl Planner<'_, '_, '_> {
         Ok((beneath != *layer).then_some(beneath))
     }
 
+    /// Turns `target` into a change of the revert. The change expects the key's current last version.
     fn change_to(&mut self, key: &ConfigKey, target: Target) -> Result<KeyChange, ReadError> {
         let mut target = self.without_failures(key, target)?;
         if matches!(&target, Target::Earlier(layer) if layer.digest.is_none() && !layer.is_lost)
@@ -498,7 +519,10 @@ impl Planner<'_, '_, '_> {
         Ok(target)
     }
 
-    /// An override cannot be deleted above an unsettled value. In that case, returns the settled value to keep instead.
+    /// Returns the value to publish instead of deleting the override of `key`, or `None` if it can be deleted.
+    ///
+    /// An override cannot be deleted while the inherited value is unsettled. The override then gets the ancestor's
+    /// settled value.
     fn last_good_inherited(&mut self, key: &ConfigKey) -> Result<Option<ConfigValue>, ReadError> {
         let own = self.history.layers(self.namespace, key, &self.withheld)?;
         if own.iter().any(|layer| layer.digest.is_none()) {
@@ -520,6 +544,7 @@ impl Planner<'_, '_, '_> {
         Ok(None)
     }
 
+    /// Returns the value of version `number`, or `None` if it has none or is a secret.
     fn plain_value(
         &self,
         namespace: &NamespacePath,

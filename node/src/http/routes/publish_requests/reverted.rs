@@ -1,4 +1,8 @@
 //! Reads the record of reverts: which request one takes back, and what it leaves of that request.
+//!
+//! A revert is an ordinary request whose `reverts` names another. It may leave a part of that one in place, for example
+//! if a person kept a line while resolving a conflict. Its reviewers get a warning about each such leftover. A place is
+//! one setting within a value, such as a directive in a file.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,6 +52,8 @@ pub(in crate::http::routes) fn find_revert<'k>(
     let mut history = History::new(view);
     let mut targets = BTreeMap::<RequestId, Option<RequestId>>::new();
     for key in keys {
+        // Walk from the newest change back to `request`. A revert that was itself reverted is in `taken_back` by its
+        // turn, and is skipped.
         let mut taken_back = BTreeSet::<RequestId>::new();
         let mut number = view.entry(namespace, key)?.map_or(0, |entry| entry.last_version);
         while number > 0 {
@@ -123,7 +129,7 @@ pub(super) fn leftovers(
         }
 
         let mut fates = Edits::between(key, before, change.value).fates_in(result);
-        // A descendant's other value is its own, and no edit of the request's.
+        // In a descendant, only a copy of the request's edits is a leftover. Any other value is the descendant's own.
         fates.retain(|(_, fate)| is_own || *fate == Fate::Kept);
         warnings.extend(describe(key, &name, &fates));
     }

@@ -1,4 +1,8 @@
 //! Follows the links between the revisions of a request, and compares two of them.
+//!
+//! Amending or resubmitting a request creates a new one, which `resubmits` and `revised_by` link with the old one. The
+//! diff shows a reviewer what is new since the last revision that they reviewed or commented on. If there is none, it
+//! starts from the previous revision. The parameter `since` chooses another.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,10 @@
 //! Finds the namespaces that an activation would not reach, because they override its settings or do not inherit them.
+//!
+//! For example, a standby change in `/shop` sets `rate-limit`, but `/shop/eu` has a value of its own, and keeps it
+//! after the activation.
+//!
+//! A key is shadowed in a namespace that gets it from a nearer one than the request's, or does not inherit from that at
+//! all. It is respelled if a key of another name overrides the same setting.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! Names the temporary values of descendants that keep a running change from the applications that should test it.
+//!
+//! For example, the rollout of `/shop` tries a new `timeout` while `/shop/eu` overrides that key for an hour. The
+//! applications of `/shop/eu` get the new value only when the override expires, without having tested it.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +70,10 @@ fn describe(mut named: Vec<String>, has_hidden: bool) -> Option<String> {
     ))
 }
 
-/// A descendant with a rollout of its own tests the change itself, and one with a permanent value never gets it.
+/// Finds the temporary overrides below `owner` after which a descendant returns to the inherited value.
+///
+/// A descendant with a rollout of its own is left out, since it tests the change itself. So is one with a permanent
+/// value beneath the temporary one, which never gets the change.
 fn find(state: &SnapshotView<'_>, owner: &NamespacePath) -> Result<Overrides, ReadError> {
     let mut overrides = Overrides::new();
     for id in state.expiring_ids_in_subtree(owner) {

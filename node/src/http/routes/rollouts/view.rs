@@ -1,4 +1,11 @@
 //! Describes a rollout, combining its replicated state with what the nodes have seen readers fetch.
+//!
+//! The replicated state is the ledger, `Rollout`, which lists the changes that have not finished. An attempt is one
+//! pass of a batch of them through the stages and the bake. A watch (`spec.watch`) has a ledger too, but withholds
+//! nothing.
+//!
+//! The result has two parts. `RolloutView` is what people see. `RolloutState` wraps it, and adds what the operator
+//! needs to move the rollout.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -142,6 +149,7 @@ pub(super) fn load(
     }))
 }
 
+/// Returns whether `change` is queued here, and no ancestor's rollout withholds it.
 fn waits_only_for_its_turn(lineage: &[Arc<ConfigNamespace>], change: &WithheldChange) -> bool {
     let range = (change.first_index, change.index);
     change.state == HeldState::Queued && waits_for_ancestor(iter_lineage(lineage), &change.namespace, range).is_none()
@@ -304,6 +312,10 @@ fn change_view(
     })
 }
 
+/// Returns how the operator names `change` in an undo, or `None` if the change has no automatic undo.
+///
+/// A request needs `autoUndo`, and must be neither undone nor an activation. A direct write has no request, so it gets
+/// an ID made from its log index, and a zero digest.
 fn automatic_undo(
     state: &SnapshotView<'_>,
     lineage: &[Arc<ConfigNamespace>],
@@ -316,6 +328,8 @@ fn automatic_undo(
             .filter(|request| request.terms.auto_undo && request.undone.is_none() && request.activates().is_none());
         request.map(|it| (it.id, it.digest))
     } else {
+        // The entry must stand for a single write, not be a deploy without a canary, and still have a key that no
+        // accepted change has overwritten.
         let is_undoable = effective_workflow(iter_lineage(lineage)).auto_undo_window().is_some()
             && change.first_index == index
             && change.deployed_to.is_none()

@@ -1,4 +1,10 @@
 //! Searches the earlier values that applications get while a rollout withholds the published ones.
+//!
+//! For example, a request replaces the host name `db-old`, but its rollout has only reached the canary. A search for
+//! `db-old` still finds the key, marked as `still_served`.
+//!
+//! An inheritor is a searched namespace that inherits from an ancestor outside the search. The ancestor's values match
+//! only as far as an inheritor gets them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +41,7 @@ pub(super) fn list(
         };
 
         let is_searched = scan.subtree.paths.contains(&owner.path);
+        // The namespaces through which this rollout's values reach the search. `None` stands for `namespace` itself.
         let mut readers = Vec::new();
         if inheritors.is_empty() && (is_searched || namespace.is_below(&owner.path)) {
             readers.push(None);
@@ -84,6 +91,7 @@ pub(super) fn find_match(
     served: &BTreeSet<ServedVersion>,
     query: &str,
 ) -> Result<Option<SearchMatch>, ReadError> {
+    // The set is sorted by version, so remembering the last one that did not match avoids reading it again.
     let mut mismatch = None;
     for ServedVersion { number, inheritor } in served {
         if mismatch == Some(*number) {

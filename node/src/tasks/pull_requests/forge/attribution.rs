@@ -2,6 +2,13 @@
 //!
 //! A push counts if it changed a part of the change, since the branch last had what that part replaces. Updating a
 //! branch therefore makes nobody a writer, and a long-lived branch is read only as far back as the change goes.
+//!
+//! For example, Ada pushes a new `rate-limit` to a branch, and Bob later rebases it. Only Ada's push changes that key,
+//! so she is the writer and Bob is not. If a push merges other pull requests, their writers are traced in the same way,
+//! and count instead of the person who merged them.
+//!
+//! A part is one key of the `ConfigSet`, or its publishing options. An attribution is complete if recorded pushes
+//! account for every part.
 
 use std::collections::BTreeSet;
 
@@ -142,6 +149,10 @@ impl Repository<'_> {
         Ok(result)
     }
 
+    /// Walks the `moves` of `branch`, newest first, and collects the writers of each one that changed an open part.
+    ///
+    /// A part is open until the walk reaches a commit at which it has the value that the change replaces. The result is
+    /// complete once no part is open, unless the writers of a move are unknown or its push was overruled.
     async fn trace(&self, branch: &str, moves: &[Move<'_>], subject: Subject<'_>) -> Result<Trace> {
         let (mut trace, mut open, mut is_known) = (Trace::default(), subject.parts.clone(), true);
         for step in moves {
@@ -243,6 +254,8 @@ impl Repository<'_> {
             if is_exact && pulls.iter().all(|pull| pull.merge_commit().ok() == push.after) {
                 return Ok((writers, true));
             }
+            // Pull requests do not explain all of this push, so the pusher is its writer. Their writers remain possible
+            // ones.
             writers.named.append(&mut writers.pushers);
             writers.pushers.push(push.pusher.clone());
             Ok((writers, false))

@@ -1,6 +1,10 @@
 //! What a forge's record of pushes proves: who pushed to a pull request, and where its branches were at a review.
 //!
 //! Commits cannot prove either, because whoever pushes them chooses their authors, dates and parents.
+//!
+//! The record is GitHub's activity list or Gitea's activity feed. The head branch is the one that a pull request comes
+//! from, and the base branch the one that it is merged into. Gitea's record can be late, out of order or incomplete, so
+//! the functions here allow for a lag, and report what they cannot prove as unknown.
 
 use confman_core::ids::Timestamp;
 use confman_core::pull_request::ForgeUser;
@@ -120,6 +124,8 @@ impl Pushes {
         opened_at: Timestamp,
         ended_at: Timestamp,
     ) -> Vec<Move<'a>> {
+        // Start at the push that brought the branch to `last`: one recorded in time, or else one recorded late. If
+        // there is none, start at the newest push up to `ended_at`.
         let is_last = |push: &Push, by| push.after.as_ref() == Some(last) && push.at <= by;
         let end = self.head.iter().rposition(|push| is_last(push, ended_at));
         let end = end.or_else(|| self.head.iter().position(|push| is_last(push, self.with_lag(ended_at))));
@@ -235,6 +241,7 @@ impl Pushes {
         self.head.iter().find(|push| push.after.as_ref() == Some(commit))
     }
 
+    /// Returns the latest time at which the forge may have recorded a push that happened `at` that time.
     fn with_lag(&self, at: Timestamp) -> Timestamp {
         Timestamp::from_millis(at.as_millis().saturating_add(self.recording.lag_ms))
     }

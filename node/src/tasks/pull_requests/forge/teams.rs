@@ -1,7 +1,8 @@
 //! Reads the members of a forge's teams, and shares the readings between checks.
 //!
-//! Membership only ever adds to what an account may do. A check therefore confirms each membership that it reports, but
-//! believes for a while that a team has none of its accounts.
+//! Membership only ever adds to what an account may do, so an outdated "member" is dangerous, while an outdated "not a
+//! member" only delays an approval. A check therefore needs a fresh reading of each team that has one of the accounts
+//! it asks about. A reading that has none of them is reused for `MAX_AGE`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
