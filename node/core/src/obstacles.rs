@@ -1,6 +1,10 @@
 //! Finds rules that the people with roles cannot meet.
 //!
 //! Nodes do not know the members of a group, so a group may stand for anyone. Only what is certain is reported.
+//!
+//! For example, `minApprovers: 2` in a namespace with one publisher would keep every request waiting. Subjects are
+//! counted as people: logins that are aliases of one person count once, and so do namesakes, which are names that
+//! differ only in spelling.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -100,6 +104,8 @@ pub(crate) fn authorized_subjects(lineage: &[Arc<ConfigNamespace>], action: Acti
 }
 
 /// The most people, or machines if the rule is for them, who are among the subjects of `rule` and among `reviewers`.
+///
+/// A group on one side may contain everyone on the other side, so the other side is then counted whole.
 pub(crate) fn count_named(rule: &ApproverRule, reviewers: &BTreeSet<&Principal>, people: People<'_>) -> usize {
     let named = rule.subjects.iter();
     let possible: Vec<&Principal> = if reviewers.iter().any(|subject| rule.treats_as_group(subject)) {

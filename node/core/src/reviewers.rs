@@ -1,6 +1,11 @@
 //! Who may approve a request, whose approvals count, and how many are needed, under the current policy and roles.
 //!
 //! A lineage is the request's namespace and its existing ancestors, nearest first, ending with `/`.
+//!
+//! Contributors are the requester and the other authors of a change; their approvals do not count. An alias maps a
+//! login to a person, so that two logins of one person count once. Native approvals are those given in Confman, and
+//! evidence is the record of the verified pull requests, whose approvals can count too. Start reading at
+//! `count_approvals`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -198,6 +203,9 @@ fn missing_in_pull_requests(request: &PublishRequest, lineage: &[Arc<ConfigNames
 
 /// Returns whether people are known to have written the change that a machine requests without pull requests. They take
 /// the place of its extra approval, unless `minNativeApprovals` asks for that.
+///
+/// The writers must have been found under the current settings, and each must still have an alias, so that none of them
+/// can approve under another name. At least one approval always remains required.
 pub(crate) fn has_human_writers(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -219,6 +227,11 @@ pub fn rests_on_pull_requests(request: &PublishRequest, lineage: &[Arc<ConfigNam
 }
 
 /// Counts the approvals of `pull` together with the `native` ones.
+///
+/// It counts in two ways. `mixed` joins the approvals in Confman with those of forge accounts that have an alias.
+/// `on_forge` has only approvals on the forge, but includes team members without an alias. The two cannot be added up,
+/// since such a member could be the same person as an approver in Confman. The result is `mixed`, unless `on_forge` has
+/// enough people by itself and lacks less.
 fn count_with_pull_request(
     request: &PublishRequest,
     pull: &CoveringPullRequest,

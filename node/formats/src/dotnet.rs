@@ -1,5 +1,9 @@
 //! Resolves the settings that .NET merges: it ignores case, nests at `:`, flattens JSON, and lets the last item win.
 //! Confman's precedence holds only if the items that should lose are left out.
+//!
+//! For example, the key `Db` with the value `{"Host": "a", "Port": 1}` and the key `db:host` both set the .NET setting
+//! `Db:Host`. The key that should win is added to `Claims`. If that is `db:host`, the remainder of `Db` is
+//! `{"Port": 1}`.
 
 use std::collections::BTreeSet;
 
@@ -55,6 +59,7 @@ impl Claims {
         filter_value(key, value, &mut |name| !self.has_setting(name))
     }
 
+    /// Returns whether these claims take a setting from `value` that the claims of `other` leave to it.
     pub(crate) fn shadows_more_than(&self, other: &Self, key: &ConfigKey, value: &ConfigValue) -> bool {
         let is_kept = &mut |name: &SettingName| !self.has_setting(name) || other.has_setting(name);
         !other.has_key(key) && (self.has_key(key) || filter_value(key, value, is_kept) != Remainder::Whole)
@@ -69,6 +74,7 @@ impl Claims {
     }
 }
 
+/// Calls `keep` with the name of each .NET setting in `value`, and returns what is left without those that it refuses.
 fn filter_value(key: &ConfigKey, value: &ConfigValue, keep: &mut dyn FnMut(&SettingName) -> bool) -> Remainder {
     if value.value_type() != ValueType::Json {
         let is_kept = keep(&name_of(key.as_str()));

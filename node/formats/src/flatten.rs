@@ -1,4 +1,7 @@
 //! Flattens nested objects into keys with joined names for an import, and nests them again for an export.
+//!
+//! With the separator `.`, `{db: {url: x}}` becomes the key `db.url`. With `--flatten /`, the separator is
+//! `FOLDER_SEPARATOR`, and the names become folders: paths such as `db/url`, as clients of Consul's API read them.
 
 use confman_core::ids::ConfigKey;
 use confman_core::setting_name::FOLDER_SEPARATOR;
@@ -41,6 +44,7 @@ impl Flattening<'_> {
         if message.is_some() {
             return;
         }
+        // Appending the separator also finds a name whose end would run into it, such as `a_` before `__`.
         if (lists::mask_brackets(name).into_owned() + self.separator).find(self.separator) != Some(name.len()) {
             let text = "a name contains the separator, so a nested export splits it";
             let note = Message::note(text).at_line(line).for_key(name);

@@ -94,6 +94,9 @@ impl ImportResult {
         };
 
         for &key in &others {
+            // Each key here is in the namespace, but not in the file. The first element is the file's list that the key
+            // belongs to, and the second tells whether it seems to continue a list past its new end. A list that the
+            // import has skipped stays as it is. The arms' results mean nothing; `false` leaves the key alone.
             match (self.lists.owner(key.as_str()), trailing.contains(key)) {
                 (Some(list), _) if self.skipped.iter().any(|skipped| skipped.as_str() == list) => false,
                 (Some(_), _) if follows_gap(key) => uncertain.insert(key),

@@ -1,5 +1,9 @@
 //! Converts a parsed document to config values. It resolves duplicate names and ambiguous scalars, and reports anything
 //! that is lost.
+//!
+//! A scalar is ambiguous if parsers disagree on it, or if storing it would change its spelling: `no`, `1.10` or `0755`
+//! in YAML. The import options `booleans`, `numbers` and `duplicates` decide such cases. While an option is unset, each
+//! case gets a warning or an error that suggests it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,8 +46,13 @@ pub(crate) fn deduplicate(node: &mut Node, path: Path<'_>, options: &Options, re
     }
 }
 
-/// Like [`deduplicate`] for INI, where a setting and a section may share a name. Flattening keeps both.
+/// Like [`deduplicate`] for INI, where a setting and a section may share a name, such as `db = x` and `[db]`.
+///
+/// With `flatten`, both stay, as `db` and `db.host`. With only `duplicates`, both are passed on, and the importer
+/// chooses between the two keys. With neither option, the shared name is an error.
 pub(crate) fn deduplicate_ini(document: &mut Node, options: &Options, report: &mut Report) {
+    // With the `key` option, the whole file is nested in one object, which cannot have two members of one name. A
+    // shared name is then an ordinary duplicate, even with `flatten`.
     let (Value::Map(members), None) = (&mut document.value, &options.key) else {
         return deduplicate(document, Path::Root(""), options, report);
     };
@@ -185,6 +194,11 @@ impl ValueResolver<'_> {
         to_json_string(text)
     }
 
+    /// Returns the JSON for `number`: its canonical form, or else a string with the spelling that the file has.
+    ///
+    /// A number that JSON cannot hold exactly is always text, and one whose spelling is canonical or irrelevant is
+    /// always a number. For the others, the `numbers` option decides. Without it, `1.0` is a number and YAML's `1_000`
+    /// is text, each with a warning, and YAML's `1.10` and `0755` are errors.
     fn resolve_number(&mut self, number: &Number, path: Path<'_>, line: usize) -> String {
         let (text, mode) = (to_json_string(&number.source_text), self.options.numbers);
         let is_secret = self.credentials.must_mask(path);
@@ -192,6 +206,8 @@ impl ValueResolver<'_> {
         let written = mask(&number.source_text);
         let as_text = |message: Message| message.suggest("numbers", "text", "keeps such numbers as text, as written");
 
+        // The octal reading, in decimal digits: `493` for `0755`. It is `None` without a leading zero, and for digits
+        // that are not octal, as in `089`. It becomes the value only with `numbers=octal`.
         let octal = number.octal_value().map(|value| value.to_string());
         let is_read_as_octal = mode == Some(NumberMode::Octal) && number.has_leading_zero();
         if is_read_as_octal && octal.is_none() {
@@ -210,7 +226,8 @@ impl ValueResolver<'_> {
         };
 
         let stored = mask(&canonical);
-        // Below 8, the octal reading is no other choice.
+        // From here on, `octal` is only an alternative that the message offers, masked like the other digits. There is
+        // none to offer if it equals the decimal reading, as for `007`.
         let octal = octal.filter(|octal| *octal != canonical).map(|octal| mask(&octal));
         let (message, value) = match (mode, number.spelling) {
             _ if canonical == number.source_text => return canonical,

@@ -4,6 +4,10 @@
 //! Spring merges sources property by property, whereas Confman overrides an inherited key as a whole. This module
 //! ensures that Spring's merging neither overrides a `final` key nor reveals a value that the caller's effective views
 //! hide.
+//!
+//! A property source is a named, flat map such as `server.port: 8080`. The client takes each property from the first
+//! source that has it, and a list as a whole. Each namespace is a `Layer`. Its plain keys become properties, and a key
+//! such as `application.yml` is parsed as a file, with one source for each active document.
 
 mod document;
 mod files;
@@ -186,6 +190,7 @@ pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<
 /// `-PROFILE`. They would otherwise win over the sources that rank higher here.
 fn drop_shadowed(sources: &mut Vec<OrderedSource>, target: &SpringTarget) {
     let markers: Vec<_> = target.profiles.iter().map(|profile| format!("-{profile}")).collect();
+    // The properties of the higher-ranking sources so far that the client may leave behind when it reorders.
     let mut overtaken = BTreeSet::new();
     for OrderedSource { name, source, .. } in sources.iter_mut() {
         // Versions of the client differ in what must follow the profile, so only Confman's own marker is certain.

@@ -1,4 +1,7 @@
 //! The parts of a namespace's settings that change independently of each other.
+//!
+//! An update can tighten one part and loosen another. Splitting the settings lets a governance request replace only
+//! some fields (`SettingsScope::Fields`), so that it stays valid while the others change.
 
 use std::collections::BTreeSet;
 
@@ -47,7 +50,8 @@ pub enum SettingsField {
 
 impl SettingsField {
     fn copy(&self, source: &NamespaceSettings, target: &mut NamespaceSettings) {
-        // An update overlooks a field that no variant copies.
+        // These patterns have no `..`, so that a new field does not compile until it is listed here. It also needs a
+        // variant that copies it, or updates would overlook it.
         let NamespaceSettings {
             display_name,
             description,
@@ -184,6 +188,8 @@ impl Workflow {
         };
         let changed = settings(self).only(&settings(before).differing_fields(&settings(self)));
         let mut changed = changed.governance.workflow.unwrap_or(Self::INHERITED);
+        // The result is checked against the ancestors' workflow. If approval was off already, report it as required, so
+        // that the check does not refuse a setting that has not changed.
         changed.require_approval |= !before.require_approval;
         if self.min_approvers == before.min_approvers {
             changed.omitted = OmittedFields::MinApprovers;

@@ -1,4 +1,12 @@
 //! The record of a rollout, which is stored with its namespace.
+//!
+//! The record is also called the ledger. It lists the published changes that the rollout has not accepted yet, each
+//! identified by the log index of its publish. A change is accepted when it joins the last good view, which every
+//! reader gets, usually after its stages and bake. Until then, its entry names the versions to serve instead.
+//!
+//! For example, a request changes `pool` from version 3 to 4. Its entry has `versions: {pool: 3}` and is `Queued`. An
+//! `Attempt` makes it `Running`: the selected pods get version 4, and the others version 3. The methods that move the
+//! record are in the module `rollout`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -49,6 +57,8 @@ pub struct Rollout {
 pub struct WithheldChange {
     /// The version before each one that the change wrote, deletions included. It lets a walk through a key's history skip
     /// all publishes of a merged entry.
+    ///
+    /// Unlike `versions`, it keeps a key when a later, accepted change overwrites that key.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub bases: BaseVersions,
     /// Log indexes of the changes among `needs` of which it also replaces a part, as a fix does.
@@ -84,6 +94,9 @@ pub struct WithheldChange {
     pub namespace: NamespacePath,
     /// The earlier changes whose values this one lists or carries, by key and log index. An ordinary change does not
     /// start without them, and an urgent one fails with them.
+    ///
+    /// A request lists a value if it names the key with the value that it has already. It carries a change if its new
+    /// value keeps an edit of that change, as the next edit of a file usually does.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needs: BTreeSet<(ConfigKey, u64)>,
     pub request_id: Option<RequestId>,
@@ -162,6 +175,7 @@ pub struct Attempt {
     pub has_soaked: bool,
     /// Log index at which the selection last grew.
     pub selected_at: u64,
+    /// True once every reader gets the running changes, whatever `readers`, `namespaces` and `pods` select.
     pub is_for_everyone: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_urgent: bool,

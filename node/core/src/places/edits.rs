@@ -1,4 +1,9 @@
 //! Finds the places that a change has edited.
+//!
+//! A place is the path of a setting in a file, such as `db.pool`. Three values are involved: `before` and `after` the
+//! change, and a `later` one. If a change sets `db.pool` from 10 to 50, the fate of that edit is `Kept` in a later
+//! value with 50, `Dropped` with 10, and `Edited` with 20. Rollouts use this to tell a value that repeats a failed
+//! change from one that may fix it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,10 +28,14 @@ pub struct Edits {
     places: Vec<Place>,
 }
 
+/// The level at which the two values differ, which decides how a later value is compared with them.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scope {
+    /// No setting can be named, as when the key is deleted or a value is encrypted.
     WholeValue,
+    /// Settings differ, or nothing does.
     Settings,
+    /// The settings are the same, and only whitespace, punctuation or comments differ.
     Layout,
     /// All that counts of the layout under [`Rules::Legacy`].
     Comments,
@@ -151,6 +160,8 @@ impl Edits {
         later.matched_to(&[&self.after, &self.before]).unwrap_or(later)
     }
 
+    /// Returns the fate of each of `places`. The unnamed items of `later` must be numbered as in the change's two
+    /// values, which `Outline::matched_to` does.
     fn fates_in_matched(&self, later: &Outline) -> Vec<Fate> {
         let (before, after) = (&*self.before, &*self.after);
         let of_all = match self.scope {
@@ -239,7 +250,8 @@ impl Edits {
         fates
     }
 
-    /// Compares the three versions without the lines that the edited places explain.
+    /// Returns whether `later` keeps a part of the change that is no setting, such as a comment that it added. It
+    /// compares the three versions without the lines of the edited places.
     fn keeps_other_lines(&self, later: &Outline) -> bool {
         let sides = [&*self.before, &*self.after, later];
         if self.scope != Scope::Settings
@@ -253,7 +265,7 @@ impl Edits {
         for place in &self.places {
             let numbers = sides.map(|side| &side.at(place).lines);
             let text_of = |side: usize, number: usize| sides[side].lines()[number - 1].trimmed;
-            // A list has other entries than the edited ones.
+            // All entries of a list share its place. Those that the change left alone stay in the comparison.
             let entries = tally([0, 1].map(|side| numbers[side].iter().map(move |number| text_of(side, *number))));
             for (side, lines) in other_lines.iter_mut().enumerate() {
                 for &number in numbers[side] {

@@ -1,4 +1,7 @@
 //! Compares what one place had before a change, after it, and later.
+//!
+//! Throughout `places`, `was`, `became` and `is` stand for these three states, often as the number of times that each
+//! has some value. A place has several values if it is a list or a repeated directive.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +35,11 @@ pub(super) fn differ(one: &[String], other: &[String]) -> bool {
 }
 
 /// The fate of the values that a change added and removed.
+///
+/// The edit is kept if `later` has a value that the change added, or still lacks one that it removed and has no
+/// replacement for it. It is edited if another value stands in its place, and otherwise dropped.
 pub(super) fn of_values(before: &[String], after: &[String], later: &[String]) -> Fate {
+    // `missing` counts the removed values that have not come back, and `novel` the values that only `later` has.
     let (mut has_added, mut missing, mut novel) = (false, 0, 0);
     for [was, became, is] in tally([before, after, later]).into_values() {
         if became > was && is > was {
@@ -58,6 +65,9 @@ pub(super) fn of_values(before: &[String], after: &[String], later: &[String]) -
 }
 
 /// The fate of a reordering, or `None` if the change reordered nothing.
+///
+/// It is kept if two neighbours that the change swapped are still in their new order. It is dropped if the entries that
+/// `later` still has show the original order again, and otherwise edited.
 pub(super) fn of_order(before: &[PathId], after: &[PathId], later: &[PathId]) -> Option<Fate> {
     if before == after || before.len() < 2 {
         return None;
@@ -66,6 +76,7 @@ pub(super) fn of_order(before: &[PathId], after: &[PathId], later: &[PathId]) ->
     // Equal entries cannot be told apart once one of them has come or gone.
     let is_traceable =
         |(entry, was): &(&PathId, &Vec<usize>)| after.get(*entry).is_some_and(|it| it.len() == was.len());
+    // The positions of each entry: after the change, before it, and in `later` if it is still there.
     let mut entries = Vec::new();
     for (entry, was) in before.iter().filter(is_traceable) {
         for (nth, (was, became)) in was.iter().zip(&after[entry]).enumerate() {

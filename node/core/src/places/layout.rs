@@ -1,6 +1,10 @@
 //! Compares versions as plain text, for whatever the outline does not record: whitespace, punctuation and comments.
 //!
 //! A text is taken as its lines and its pairs of neighbouring lines. That shows their order too, and needs no diff.
+//!
+//! `sides` are always the text before a change, after it, and in a later version. For example, a change deletes a
+//! closing brace, which alters no setting. A later version that still lacks the brace keeps the change, and one that
+//! has it again drops it.
 
 use std::collections::BTreeMap;
 
@@ -54,6 +58,8 @@ fn count_changes(sides: [&[Line]; 3]) -> Vec<Counts> {
     all.filter(|[was, became, _]| was != became).collect()
 }
 
+/// Returns whether the later text has the change: it has a line or pair that the change introduced, has the same
+/// unbalanced brackets, or agrees with the change on every `changed` line and pair.
 fn has_change(changed: &[Counts], sides: [&[Line]; 3]) -> bool {
     let has_new_text = changed.iter().any(|&[was, _, is]| was == 0 && is > 0);
     // A new block can make up for the lines of a missing bracket, but not for the balance.
@@ -63,6 +69,9 @@ fn has_change(changed: &[Counts], sides: [&[Line]; 3]) -> bool {
 }
 
 /// Returns whether the last of `sides` corrects only lines of the change, or adds a few beside them.
+///
+/// It must keep every line that the change left alone, differ in no more lines than the change did (two are always
+/// allowed), and break up a pair of neighbours that the change created.
 pub(super) fn corrects(sides: [&[Line]; 3]) -> bool {
     let filled = sides.map(|side| side.iter().copied().filter(|line| !line.is_blank).collect::<Vec<_>>());
     let sides = filled.each_ref().map(Vec::as_slice);

@@ -1,4 +1,11 @@
 //! Follows an edit whose block a later value has renamed. Under the legacy rules, it also guesses at shifted blocks.
+//!
+//! For example, a change adds `deny all` to `location /admin`, and a later value renames that block to
+//! `location /internal`. The edit's own place is gone, so it looks dropped. But the same setting and value have arrived
+//! in a new block, so it is kept.
+//!
+//! The kind of a place is its path without the names and numbers of blocks, so both blocks above are of one kind. Under
+//! the legacy rules, blocks without a name are known only by position, and inserting one shifts the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +17,8 @@ use super::place::{PathId, Place};
 pub(super) struct Moves<'o> {
     /// The value before the change, after it, and later.
     sides: [&'o Outline; 3],
-    /// These settings by name and value, each with whether it is in a new block.
+    /// The values that a place has only in the later value, by the setting's name and the value. Each comes with
+    /// whether it is in a new block.
     arrivals: BTreeMap<(PathId, &'o str), bool>,
     /// The same settings by kind and value, each with whether its block has only a position.
     arrivals_by_kind: BTreeMap<(PathId, &'o str), bool>,
@@ -39,6 +47,7 @@ impl<'o> Moves<'o> {
                 moves.blocks.entry(place.kind()).or_default()[side] += usize::from(content.is_block);
             }
         }
+        // The places that the change created, and that the later value no longer has.
         let passing = after
             .contents
             .keys()
@@ -87,6 +96,8 @@ impl<'o> Moves<'o> {
         corrected
     }
 
+    /// Like `correct`, for a change that removed the setting. If its block was renamed, the setting may be back under
+    /// the new name, and the removal then counts as edited at most.
     fn correct_removal(&self, place: &Place, fate: Fate) -> Fate {
         let [before, after, later] = self.sides;
         let [was, became, is] = self.totals.get(&place.kind()).copied().unwrap_or_default();

@@ -1,4 +1,11 @@
 //! Gives every node of a tree its place.
+//!
+//! The tree comes from `syntax`, and a place is a path such as `db.url`. List items and repeated blocks need more than
+//! their parent's path. One that has a naming setting is known by it: the item `{name: api, port: 80}` of `routes`
+//! gives `routes[api].port`. The others get numbers, as in `routes[0].port`.
+//!
+//! Such a number is the item's identity. It starts as its position, but `siblings` can assign the identity that the
+//! same item has in another version of the file, so that its place stays equal when it moves.
 
 use std::collections::BTreeMap;
 
@@ -124,6 +131,9 @@ fn needs_name(node: &Node) -> bool {
 }
 
 /// Finds the items, blocks and documents that one of their settings names.
+///
+/// The owner of a setting is the node that it can name. Of several such settings, the one with the lowest rank wins. A
+/// Spring document is named by its `on-profile`.
 pub(super) fn find_names(nodes: &[Node]) -> Names<'_> {
     let (mut names, mut document) = (BTreeMap::<usize, (usize, &str)>::new(), ROOT);
     for (index, node) in nodes.iter().enumerate().skip(1) {

@@ -1,4 +1,8 @@
 //! Gives every setting of a value its place.
+//!
+//! An outline maps each place, which is a path such as `db.url`, to the values and lines that a file has there.
+//! `syntax` reads the text into a tree, and `naming` gives the nodes their paths. Before two outlines are compared,
+//! `matched_to` renumbers the unnamed list items of one, so that the same item has the same place in both.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
@@ -212,8 +216,9 @@ impl Outline {
             .collect()
     }
 
+    /// Reads `text` as a file if it has several lines or any syntax, and otherwise as one scalar.
     fn of_file_or_word(rules: Rules, name: &str, text: &str) -> Self {
-        // The padding of base64 assigns nothing.
+        // A trailing `=` is taken for the padding of base64, not for an assignment.
         if text.trim_end_matches('=').contains(['\n', '=', '{', '[', '<', ';']) || text.contains(": ") {
             Self::of_file(rules, name, text)
         } else {

@@ -1,4 +1,8 @@
 //! Checks a merge of lines by place: every setting must have the values that the two sides gave it.
+//!
+//! A three-way merge of text (`node/formats/src/merge`) can be clean line by line and still be wrong, such as when an
+//! added line lands below another heading. The four versions are the base, our side, their side and the merged text.
+//! The methods that compare them are called on the merged text, and take the other three as `sides`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -107,7 +111,8 @@ impl Settings {
             let Some(ours) = versions.0[1] else { continue };
             let (counts, is_contested) = (versions.count_values(), versions.is_contested());
             for (value, line) in &ours.values {
-                // Of equal values, nothing tells which one should have gone.
+                // Only a value that our side has once is reported. Of equal values, nothing tells which should have
+                // gone.
                 if let Some(&[base, 1, theirs, merged]) = counts.get(value.as_str())
                     && (is_contested || merged > *merged_count([base, 1, theirs]).end())
                 {
@@ -156,6 +161,7 @@ impl<'s> Versions<'s> {
         tally(self.values())
     }
 
+    /// Returns whether this is a plain setting with at most one value in the base and in both sides.
     fn is_single(&self) -> bool {
         let mut sides = self.0[..3].iter().flatten();
         sides.all(|setting| !setting.is_block && !setting.is_in_list && setting.values.len() <= 1)
@@ -167,6 +173,8 @@ impl<'s> Versions<'s> {
         self.is_single() && ours != base && theirs != base && ours != theirs
     }
 
+    /// Returns whether the merged text has our values, those of a complete merge, or anything in between. An edit of
+    /// theirs may be left out, but nothing else may change.
     fn is_ours_or_merged(&self) -> bool {
         if self.is_single() {
             let [base, ours, theirs, merged] = self.values();

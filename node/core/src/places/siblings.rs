@@ -1,5 +1,9 @@
 //! Recognises an item or block without a name in another version of its list, so that one insertion does not edit all
 //! that follow.
+//!
+//! For example, if `[A, B]` becomes `[X, A, B]`, then `A` and `B` keep their identities 0 and 1, and `X` gets the
+//! unused 2. Items are paired in three rounds: those with equal content, those that share most of their settings, and
+//! those that follow the same item.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -8,7 +12,7 @@ use super::naming::Sibling;
 use super::place::PathId;
 use super::syntax::{Label, Node};
 
-/// A setting that more items have tells none of them apart. The limit keeps the time linear.
+/// A setting that more than this many items share is not used to find similar items. The limit keeps the time linear.
 const MAX_ITEMS_WITH_SETTING: usize = 8;
 
 /// Hashes of a node with all that it contains, and of each of its children.

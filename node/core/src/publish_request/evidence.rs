@@ -1,4 +1,12 @@
 //! What a request records about the pull requests behind it.
+//!
+//! A namespace with `workflow.pullRequests` lets approvals on a forge count as the review. The leader looks for the
+//! merged pull requests that made a request's change. If it finds them, the request gets `Evidence`. If not, the
+//! request needs ordinary review, and a `Fallback` may still name those who wrote the change, whose approvals then do
+//! not count.
+//!
+//! A login is an account on the forge, `user:FORGE/NUMERIC_ID`. It stands for a person through an alias in the identity
+//! settings, or through membership of a mapped team. Without an alias, `principal` equals `login`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +27,7 @@ pub enum PullRequestCheck {
     NotCovered(String),
     /// Why the forge gave no complete answer. The leader keeps trying.
     ForgeUnavailable(String),
-    /// One of the two before, and something is known about who wrote the change.
+    /// Like `NotCovered` or `ForgeUnavailable`, but something is known about who wrote the change.
     Attributed(Fallback),
 }
 

@@ -1,5 +1,10 @@
 //! Decides whether merged pull requests account for everything that a request changes. Every refusal is a sentence for
 //! the request's status, and names keys but never values.
+//!
+//! The manifest is the `ConfigSet` as it stands in Git, and the candidates are merged pull requests that changed it.
+//! For example, `pool` is 10 and a request sets it to 30. Pull requests from 10 to 20 and from 20 to 30 cover that
+//! together. If the step to 20 was pushed directly, no reviewer saw it, and the request is not covered. `terms` are the
+//! publishing options and `prune`, which reviewers must have seen too.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,8 @@
 //! What the leader reports about a forge's teams and the repository's ID, and the pins that those must match.
+//!
+//! A repository or team can be renamed or deleted, and someone else can then take its name. So a namespace pins the
+//! numeric ID that it first sees for each name, in its `UsedPullRequests` (here called its ledger, and unrelated to a
+//! rollout's). A later `Directory` with another ID for that name is refused.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,11 @@
 //! Decides which reviews of a merged pull request count as approvals, and who wrote it.
+//!
+//! An approval counts if it is the account's latest review, was given before the merge and for the change that was
+//! merged, and comes from a person who may review the request and did not contribute to it. An account is a person
+//! through an alias or a mapped team. For a team member without an alias, the person is the login itself.
+//!
+//! `is_by_content` is set from cluster version 4 on. The writers are then only those who wrote the change to the
+//! manifest. Before, they were whoever opened the pull request or pushed to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -194,6 +201,7 @@ impl ReviewContext<'_> {
         if self.refuses_namesakes && self.has_namesake(pull, &login, contributors) {
             Err(stored_text::has_namesake(person))?;
         }
+        // An account without an alias could belong to any contributor whose own account on the forge is not known.
         if *person == login
             && let Some(other) = find_person_without_account(self.request, self.identity, &self.forge.name)
         {
@@ -263,7 +271,8 @@ impl ReviewContext<'_> {
     }
 }
 
-/// Says how a team gets on if its people are among the `contributors`. `None` if none of them is.
+/// Tells a team how to get the change approved when its own people wrote it. `None` if no known person is among the
+/// `contributors`.
 pub(crate) fn describe_way_out(
     identity: &Identity,
     forge: &str,

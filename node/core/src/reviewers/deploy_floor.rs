@@ -1,5 +1,9 @@
 //! Accepted deploys pass the `requireApproval` of every ancestor, so an admin of the highest one that sets it must approve
 //! them. A floor is the lineage of that ancestor.
+//!
+//! With `acceptDeploys`, a deploy of a `ConfigMap`, such as a `helm upgrade`, publishes its edit without review.
+//! Suppose that `/shop` requires approval and `/` does not. Turning that setting on in `/shop/prod/eu` then needs an
+//! admin of `/shop`, although other governance changes need only admins of the namespace and its parent.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -2,6 +2,10 @@
 //! does not wait for them.
 //!
 //! `PublishRequest::approvals` leaves out the approvals of machines, so no other count can see them.
+//!
+//! Such a rule has `machines: true`, and requires the approval of, for example, a linter's `ServiceAccount`. A rule is
+//! met when enough machines have approved. It is passed when an urgent request goes ahead without them, which needs the
+//! same admins as passing a freeze. A request waits for the rules that are neither met nor passed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

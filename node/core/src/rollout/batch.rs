@@ -1,4 +1,8 @@
 //! Chooses the changes that go through the stages together.
+//!
+//! A batch is a set of changes in a rollout's ledger, given by their log indexes. This module proposes batches in order
+//! of preference, and the leader starts one with which the served views stay valid. A change is left out while an
+//! ancestor's rollout still withholds it, or while it needs an earlier change that the batch lacks.
 
 use std::collections::BTreeSet;
 
@@ -124,11 +128,14 @@ impl Rollout {
             batches.extend([all_failed.clone(), &all_failed | &all_queued]);
         }
 
+        // Starting with the empty set drops empty batches along with the repeated ones.
         let mut seen = BTreeSet::from([BTreeSet::new()]);
         batches.dedup();
         let mut needs = Needs::new(self);
         let whole = batches.into_iter().map(|batch| needs.drop_unmet(batch));
 
+        // A fix that keeps part of a failed change needs that change, so the batches above leave it out. A reviewer who
+        // names it can start it all the same.
         let named_fix = queued
             .first()
             .filter(|change| choice.named.is_some() && !choice.is_retry && !change.corrects.is_empty());

@@ -1,4 +1,8 @@
 //! Keeps a change from finishing its bake while a temporary one hides its values from the applications.
+//!
+//! For example, a change sets `pool` to 50, and a temporary change then sets it to 5. While both run, pods get 5, so
+//! their health says nothing about 50. The first change is hidden: it returns to the queue with the temporary change in
+//! its `hidden_by`, and goes through the stages once that has ended.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,12 @@
 //! The ledger of a [`Rollout`]: the changes that it has not accepted, and so withholds from some or all readers.
+//!
+//! Changes are identified by log index. Accepting one adds it to the last good view, which every reader gets.
+//! Withdrawing one takes it from the readers that have it.
+//!
+//! An entry is in `changes` while it has a key to withhold. Suppose that a change of `pool` fails, and a later one is
+//! accepted. The later one covers the first, which moves to `covered`. It is kept there because an undo of the later
+//! change must not deliver the failed value. For the same reason, an accepted change can leave a remainder: an entry
+//! for those of its values that no stage has tested.
 
 use std::collections::BTreeSet;
 
@@ -36,6 +44,9 @@ impl Rollout {
 
     /// Lists the views that this rollout serves, each as the changes that it leaves out. The first is the last good view,
     /// to which every reader can return.
+    ///
+    /// Beyond the last good view, readers can have the paused changes, or those and the running ones. Each of these
+    /// views is listed with and without the activations, and with and without the applied deploys.
     pub fn views(&self) -> Vec<Vec<&WithheldChange>> {
         let paused = self.indexes(WithheldChange::is_paused);
         let selected = &paused | &self.running();

@@ -2,6 +2,10 @@
 //!
 //! Each queued edit of a file needs all those before it, so a full ledger has thousands of needs. They name few distinct
 //! changes, and each of those is looked up once.
+//!
+//! A change needs an earlier one if it repeats that change's value or keeps one of its edits. If one change adds a line
+//! to a file and the next adds another, the second value has both lines, and starting it alone would deliver the first
+//! as well. The need is met if the batch has the earlier change too, or a still later one that overwrites the key.
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,8 @@
 //! Moves the attempt of a [`Rollout`] through its stages. The commands decide whether a move is allowed.
+//!
+//! An attempt is one pass of a batch of changes through the stages and the bake; a rollout has at most one. An
+//! activation (of a standby change, such as a kill switch) must stay on for the readers that have it. So
+//! `keep_activations` copies the attempt's selection into the change's `kept_by` before an attempt ends or is replaced.
 
 use std::collections::BTreeSet;
 
@@ -34,6 +38,7 @@ impl Rollout {
         let Some((at, next)) = pair else { return false };
         let earlier = self.changes.remove(at);
         if let Some(later) = self.changes.get_mut(next - 1) {
+            // For a key that both have, the earlier entry wins: it names the state before both changes.
             later.versions.extend(earlier.versions);
             later.finals.extend(earlier.finals);
             later
@@ -168,7 +173,10 @@ impl Rollout {
     }
 }
 
-/// A temporary change must stay by itself to end by itself. In a partly covered one, `bases` would skip an accepted change.
+/// A temporary change must keep its own entry, so that it can end by itself.
+///
+/// An entry with more `bases` than `versions` has a key that an accepted change has overwritten. Merged with a later
+/// entry, its `bases` would make a walk through the key's history skip that accepted change.
 fn can_merge(change: &WithheldChange) -> bool {
     !change.is_running()
         && !change.is_temporary()

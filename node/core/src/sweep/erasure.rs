@@ -1,4 +1,9 @@
 //! Decides which stored values and texts are copies of what an erasure is for.
+//!
+//! An erasure removes something from the history for good, such as a password that was published by mistake. It knows
+//! values and texts by their digests, and finds their copies in every row: versions, requests, drafts, comments and
+//! audit events. It can also name a place, which is one `Part` of one row, such as the reason of a request. A copy
+//! stays if it is outside the erasure's subtree or still in use.
 
 use std::collections::BTreeMap;
 

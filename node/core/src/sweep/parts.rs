@@ -1,4 +1,8 @@
 //! Lists the parts of a row that an erasure can name as places.
+//!
+//! A place is one value or text of one stored row, such as the reason of a request; it is unrelated to the module
+//! `places`. The nodes sometimes store a person's text after words of their own, as in the comment of an audit event.
+//! Only the person's text, which is the end of the whole, can be erased.
 
 use super::Row;
 use crate::audit::step_text;

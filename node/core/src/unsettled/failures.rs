@@ -1,4 +1,11 @@
 //! Compares values with the failures that a key remembers, whether or not a ledger still lists them.
+//!
+//! A key remembers each version that has failed in a rollout. A later value repeats the failure if it keeps all the
+//! edits of that version, and carries it if it keeps any. A carrier is a version that carries a failure without having
+//! failed itself.
+//!
+//! For example, version 2 of a file adds a typo and fails, and version 3 changes another line. Version 3 is a carrier,
+//! so the last good value is that of version 1.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -57,7 +64,8 @@ impl<V: StateView> History<'_, V> {
         let rules = Rules::of(self.view)?;
         let [before, after] = sides.map(|side| Arc::new(Outline::under(rules, key, side.as_ref())));
         let edits = Edits::between_outlines(key, before, after);
-        // What it only took back of earlier failures has not failed.
+        // If the version was built on other failed versions, find the first of that chain. An edit that merely returns
+        // to the value before the chain is not part of this failure.
         let outcomes = Self::new(self.view).outcomes(namespace, key)?;
         let Some(first) =
             std::iter::successors(outcomes.failure_of(failure.base), |it| outcomes.failure_of(it.base)).last()
@@ -153,6 +161,10 @@ impl<V: StateView> History<'_, V> {
         self.failure_as_of(namespace, key, layer, None, &mut KnownEdits::new())
     }
 
+    /// Like `failure_in`. With `as_of`, only the failures up to that log index count.
+    ///
+    /// A layer that was built on a failure has it if it keeps any of its edits. Once the rollout has delivered a
+    /// version in between, the layer must repeat all of them, and the failed value must not have been delivered since.
     fn failure_as_of(
         &mut self,
         namespace: &NamespacePath,

@@ -1,4 +1,9 @@
 //! Finds the layers of a key: its versions, newest first, without those whose change has ended.
+//!
+//! A change ends when it is undone or expires. That ending writes a new version, which is a copy of the one that it
+//! `restores`. Suppose that version 1 is 20, version 2 is a temporary 5, and its expiry writes 20 as version 3. The key
+//! then has a single layer, with `original` 1 and `number` 3. Before the expiry, its stack had the unsettled layer 5 on
+//! top of the settled layer 20.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -287,6 +292,7 @@ impl<'v, V: StateView> History<'v, V> {
         withheld: &Withheld,
     ) -> Result<Option<Stack>, V::Error> {
         let last = self.last_version(namespace, key)?;
+        // Most keys are settled. Without a withheld or ending change, only a temporary last version can give a stack.
         let is_plain = !withheld.has_changes_of(namespace) && self.ending.is_none();
         if last == 0 || (is_plain && self.view.temporary_version(namespace, key, last)?.is_none()) {
             return Ok(None);
@@ -375,6 +381,9 @@ impl<'v, V: StateView> History<'v, V> {
     }
 
     /// Like [`Self::layer_at`], but ignores the undos that came after version `as_of`.
+    ///
+    /// It walks down from `number`. A restored copy leads to its original, a version whose change has ended is skipped,
+    /// and any other version is the layer.
     fn layer_as_of(
         &mut self,
         namespace: &NamespacePath,

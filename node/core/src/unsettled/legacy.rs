@@ -1,4 +1,8 @@
 //! Before cluster version 7, a change was the lines that it added, wherever they stood. Only replay needs this rule.
+//!
+//! A value is counted as parts. A line of text is `PATH:LINE`, and any other JSON scalar is `PATH=VALUE`, as in
+//! `/db/pool=10`. The path of a plain text is empty, so its parts start with a colon. A later value carries a change as
+//! far as it has the parts that the change added. The current rule is in the module `places`.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};

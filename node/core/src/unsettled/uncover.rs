@@ -1,4 +1,9 @@
 //! Brings a rollout's ledger in line with the history, after a change that its readers had has been taken away or replaced.
+//!
+//! Each entry of the ledger caches, in `versions`, what readers get without it. An entry whose keys were all
+//! overwritten by accepted changes is covered, and caches nothing. Suppose that a failed change of `pool` is covered by
+//! a temporary one. When that expires, the failed value is on top again. Uncovering computes the cache again, so that
+//! the rollout withholds that value as before.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
 //! Resolves keys through inheritance in the views that can be served.
+//!
+//! A view is what some reader gets: the published values without some unsettled changes, which are those that are
+//! temporary or still in a rollout. So a key can have several values at once. If `/shop/prod` overrides `pool` only
+//! temporarily, its readers can get both the override and, later, the value of `/shop`. Rules must allow for both.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -81,6 +85,7 @@ impl<V: StateView> History<'_, V> {
         edit: impl Fn(&NamespacePath, (Option<Origin>, bool)) -> (Option<Origin>, bool),
     ) -> Result<Option<Origin>, V::Error> {
         let mut nearest = None;
+        // From the root down: the first final value wins, and otherwise the nearest one.
         for provider in view.providers.iter().rev() {
             match edit(provider, self.own_value(view, provider, key)?) {
                 (Some(origin), true) => return Ok(Some(origin)),
@@ -102,6 +107,7 @@ impl<V: StateView> History<'_, V> {
         for ancestor in inheritance_chain(iter_lineage(ancestors)) {
             let path = &ancestor.path;
             let flip = withheld.flipping_final(path, key);
+            // A nearer ancestor has a value in every view, so this one matters only if its key is or may be final.
             if is_overridden && flip.is_none() && !self.is_final(path, key)? {
                 continue;
             }

@@ -1,4 +1,8 @@
 //! Combines the ledgers of several rollouts, and finds their changes by namespace and log index.
+//!
+//! One change can be in several ledgers, because the rollouts of descendants also list the changes that they inherit.
+//! An entry is merged if it stands for several publishes, from `first_index` to `index`. A flip is a change of a key's
+//! `final` flag.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,6 +43,8 @@ impl Withheld {
     ) -> Self {
         let mut found = BTreeMap::<_, (&NamespacePath, &WithheldChange)>::new();
         let id = |change: &WithheldChange| (change.index, change.first_index);
+        // Of several entries for one change, prefer one that is no remainder of an accepted change, then one that has
+        // failed, and then one that still withholds a key.
         let rank = |change: &WithheldChange| {
             let has_keys = !(change.versions.is_empty() && change.finals.is_empty());
             (!change.is_remainder, change.has_failed(), has_keys)

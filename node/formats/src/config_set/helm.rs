@@ -55,6 +55,8 @@ pub fn render_helm_values(files: &[ManifestFile<'_>], keys: &[String]) -> Result
     Spec::from_json(into_json(fields)?, origins, start).to_manifest()
 }
 
+/// The first step: merges a `later` file of `--values` into the earlier ones. Mappings merge by key, and anything else,
+/// including a null, replaces the earlier entry.
 fn merge_overrides<'a>(merged: &mut Mapping<'a>, later: Mapping<'a>) -> Result<(), ManifestError> {
     for (key, mut entry) in later {
         if let Some(earlier) = merged.remove(&key) {
@@ -72,6 +74,7 @@ fn merge_overrides<'a>(merged: &mut Mapping<'a>, later: Mapping<'a>) -> Result<(
     Ok(())
 }
 
+/// The second step: merges the combined `overrides` into the chart's `defaults`. Here a null deletes the default.
 fn apply_overrides<'a>(defaults: &mut Mapping<'a>, overrides: Mapping<'a>) -> Result<(), ManifestError> {
     for (key, mut entry) in overrides {
         // Helm 3 and 4 disagree on a null over a null, so that one stays, and is refused later.
@@ -96,7 +99,10 @@ fn apply_overrides<'a>(defaults: &mut Mapping<'a>, overrides: Mapping<'a>) -> Re
     Ok(())
 }
 
-/// Removing the last override below a key leaves `key:`, which looks like no override at all.
+/// Refuses a `later` key without a value that would delete what `earlier` has.
+///
+/// Someone who removes the last override below a key leaves `key:` behind. That looks like no override at all, but Helm
+/// reads it as a null.
 fn check_deletion(earlier: &Entry<'_>, later: &Entry<'_>) -> Result<(), ManifestError> {
     let is_empty = earlier.is_null() || matches!(&earlier.content, Content::Mapping(entries) if entries.is_empty());
     if matches!(later.content, Content::Blank) && !is_empty {
@@ -106,6 +112,7 @@ fn check_deletion(earlier: &Entry<'_>, later: &Entry<'_>) -> Result<(), Manifest
     Ok(())
 }
 
+/// Returns the entry at the path `keys`, or `None` if it is missing or null.
 fn take_place<'a>(mut mapping: Mapping<'a>, keys: &[String]) -> Result<Option<Entry<'a>>, ManifestError> {
     let Some((key, rest)) = keys.split_first() else {
         return Ok(None);

@@ -1,4 +1,8 @@
 //! Finds the patches that apply to a `ConfigSet`, in patch files and kustomizations, and applies them in order.
+//!
+//! This is the part of Kustomize that the nodes need to read a `ConfigSet` from Git, when they verify pull requests.
+//! They see only the files in `workflow.pullRequests.files`. Where those do not show whether a patch applies, the
+//! result is an error rather than a guess.
 
 use std::collections::BTreeSet;
 
@@ -168,6 +172,8 @@ impl<'a> Overlay<'a> {
                 continue;
             };
             let matches = |text: Option<&str>| matches_pattern(pattern, text.unwrap_or_default());
+            // `None` means that the listed files cannot tell. That is so for a selector, for another namespace, and for
+            // another name once a kustomization has added a prefix or suffix.
             let outcome = match field.as_str() {
                 "group" => matches(Some("confman.io")),
                 "version" => matches(version),

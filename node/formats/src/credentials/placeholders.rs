@@ -24,6 +24,11 @@ const LOCATIONS: [&str; 10] = [
 ];
 const TEMPLATE_MARKS: [(&str, &str); 4] = [("[", "]"), ("{", "}"), ("@", "@"), ("__", "__")];
 
+/// Returns `true` if `value` stands in for a credential.
+///
+/// It does if it is redacted (`xxxxx`), is an example key of AWS, or is a location (`file:key`). Otherwise it must
+/// consist of readable words, and either ask to be filled in (`change-me`), describe a credential (`db-password`), or
+/// be a template's variable (`__NAME__`).
 pub(super) fn is_placeholder(value: &str) -> bool {
     let lower = value.trim().to_lowercase();
     let is_mostly_marks = lower.matches(['x', '*', '.']).count() * 2 >= lower.len();

@@ -1,4 +1,8 @@
 //! Leaves out the replacements that would break a file, or give a setting a value that neither side gave it.
+//!
+//! A replacement is one edit of their side, expressed as new text for some of our lines (see `replacements`). The check
+//! applies all of them, and reads the result. If that has a fault, it bisects them until it has found the ones to
+//! blame, and marks those as conflicts. It applies only the syntax tests that both sides pass.
 
 use confman_core::places::Settings;
 use serde::de::IgnoredAny;
@@ -35,6 +39,9 @@ pub(super) fn apply(lines: &[&str], replacements: &[Replacement]) -> String {
 }
 
 /// Sets the conflicts of `replacements`. The `sides` are the base, ours and theirs.
+///
+/// `is_stable` is a further test of the merged text. `merge_for_winner` uses it to require that merging again changes
+/// nothing.
 pub(super) fn find_conflicts(
     file_name: &str,
     sides: &[Side<'_>; 3],
@@ -71,6 +78,9 @@ struct Check<'a> {
 
 impl Check<'_> {
     /// Accepts the `candidates` together, or else in two parts. The suspects among them come last.
+    ///
+    /// A candidate keeps the conflict of the last failed attempt until one with it succeeds. So when the attempts run
+    /// out, the unchecked candidates stay conflicts.
     fn accept(&mut self, candidates: &[usize], replacements: &mut [Replacement]) {
         if candidates.is_empty() || self.attempts == 0 {
             return;
@@ -110,6 +120,7 @@ impl Check<'_> {
     fn add_unmerged(&self, replacements: &mut Vec<Replacement>) {
         let merged = Settings::of(self.file_name, &apply(self.ours, replacements));
         let mut unmerged = merged.find_unmerged(self.settings);
+        // The result has all their values even without the rejected additions, so those only repeat our settings.
         if unmerged.is_empty() && merged.has_their_values(self.settings) {
             for addition in replacements.iter_mut().filter(|it| it.original.is_empty()) {
                 if matches!(addition.conflict, Some(Conflict::Misplaced(_))) {

@@ -1,4 +1,8 @@
 //! Tells which edits of one version a later version lacks.
+//!
+//! There are three versions: `base`, `edited` and `later`. An added line is lost if `later` lacks it, and a removal is
+//! lost if `later` has the line again. For example, if `edited` removes `debug: true`, a `later` with `debug: false` in
+//! that position has lost the removal too, since the line starts with the same word.
 
 use std::collections::BTreeSet;
 
@@ -120,6 +124,8 @@ impl<'c, 't> Comparison<'c, 't> {
             .any(|position| self.removed.contains(self.edited[position]))
     }
 
+    /// Returns whether going from `base` through `edited` to `later` changes no more lines than going there directly.
+    /// If so, `later` has taken back none of the edits.
     fn is_shortest_way(&self) -> bool {
         let length = |hunks: &[Hunk]| hunks.iter().map(|hunk| hunk.old.len() + hunk.new.len()).sum::<usize>();
         length(&self.edits) + length(&self.later_edits) == length(&diff_lines(self.base, self.later))

@@ -2,6 +2,10 @@
 //!
 //! Edits that touch each other are found as in Git. They are then split by setting, so that neighbours merge and a
 //! conflict is no larger than it must be.
+//!
+//! The base is the version from which both sides started, and the result starts as our side. If the base has `a: 1` and
+//! `b: 1` on adjacent lines, we change `a` and they change `b`, Git reports a conflict. Here their edit becomes a
+//! `Replacement` of our line for `b`. `check` then tests the replacements against the whole file.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -116,6 +120,10 @@ fn group(
 }
 
 impl<'t> Finder<'_, 't> {
+    /// Splits a region of touching edits by setting, and decides each part.
+    ///
+    /// If one side edits a line that may be a heading, and the other side edits below it, that edit may now belong to
+    /// another section. All replacements of the region are then conflicts.
     fn split(&self, whole: &Region) -> Vec<Replacement> {
         let edits = [OURS, THEIRS].map(|side| self.sides[side].split_edits(self.base, &whole.spans[side]));
         let aligned = whole.spans.each_ref().map(|span| (span.old.start, span.new.start));
@@ -155,6 +163,10 @@ impl<'t> Finder<'_, 't> {
         &self.sides[side].lines[region.spans[side].new.clone()]
     }
 
+    /// Returns what their side makes of our lines in `region`, or `None` if ours have all that theirs have changed.
+    ///
+    /// Their text applies if we left the lines alone. With `KeepBoth`, it also applies if it only extends ours, and
+    /// lines that both sides insert at one position are joined. Anything else is a conflict.
     fn decide(&self, region: &Region) -> Option<Replacement> {
         let base = &self.base.lines[region.spans[OURS].old.clone()];
         let [ours, theirs] = [OURS, THEIRS].map(|side| self.lines(side, region));

@@ -20,6 +20,8 @@ impl<'t> Side<'t> {
         }
     }
 
+    /// Returns the key of each of these lines, counted from 0. The lines `port: 80` and `port: 81` of one setting have
+    /// the same key, so a diff of keys pairs them.
     pub(super) fn keys(&self, lines: Range<usize>) -> Vec<LineKey> {
         let key = |index: usize| self.settings.key_of_line(index + 1, self.lines[index]);
         lines.map(key).collect()

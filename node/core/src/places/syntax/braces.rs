@@ -31,6 +31,7 @@ pub(super) fn read(tree: &mut Tree, root: usize, mut lines: &[Line<'_>]) {
         } else if let Some((name, value)) =
             assignment(code).filter(|(name, _)| *name != "location" || !code.contains(" {"))
         {
+            // The filter leaves out nginx's `location = /path {`, which looks like an assignment but opens a block.
             let node = reader
                 .tree
                 .add(reader.parent(), Label::Directive(name.to_owned()), number);
@@ -72,7 +73,9 @@ impl Reader<'_> {
             self.unfinished = None;
             start = offset + 1;
         }
-        // Forgetting a semicolon is a change, and adding it is the fix.
+        // A statement without its semicolon gets a line break at the end of its value. Forgetting the semicolon then
+        // counts as an edit of that setting, and adding it as another one. `add_statement` removes the mark if the next
+        // line continues the statement.
         let rest = code[start..].trim();
         self.add_statement(rest, line, column);
         if let Some((node, _)) = self.unfinished.filter(|_| !rest.is_empty()) {

@@ -83,7 +83,8 @@ impl Reader<'_> {
 
     fn add_entry(&mut self, label: Label, line: usize) -> usize {
         let node = self.tree.add(self.parent(), label, line);
-        // Forgetting a comma is a change, and adding it is the fix. Either neighbour may be the entry that was edited.
+        // A missing comma is marked with a line break in the values of both neighbours, since either may be the entry
+        // that was edited. Forgetting the comma then counts as an edit of that setting, and adding it as another one.
         if let Some(previous) = self.unfinished.take().filter(|_| self.needs_commas) {
             self.tree.nodes[previous].value.push('\n');
             self.tree.nodes[node].value.push('\n');
@@ -99,6 +100,7 @@ impl Reader<'_> {
         self.named.take_if(|node| *node == self.root);
         let node = self.next_node(line);
         self.unfinished = Some(node);
+        // A string with escaped line breaks is read as a file of its own, so that its settings get places too.
         if text.starts_with('"') && text.contains("\\n") && !text.contains("\\\\n") {
             let content = unquote(text).replace("\\\"", "\"").replace("\\t", "\t");
             let lines: Vec<_> = content.split("\\n").map(|part| (line, part)).collect();
