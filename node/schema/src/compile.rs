@@ -1,5 +1,10 @@
 //! Compiles schema text into a validator. Rejects a schema that would loop or exceed the resource limits, or that has
 //! an `x-confman-*` keyword that would be silently ignored.
+//!
+//! Compiling parses the documents, builds and checks the graph of their subschemas, and derives a `SchemaSummary` from
+//! it. It then instruments the documents, which adds the keywords that charge a validation's work to its budget, and
+//! passes them to `jsonschema`. If the schema has a `contentSchema`, a second validator is built for those: the content
+//! index. A schema may be compiled several times, because some failures are retried with its `$id` or in lenient mode.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,11 +74,14 @@ pub(super) struct SchemaSummary {
     pub(super) rule_tables: Vec<KeyRuleTable>,
     pub(super) key_names: KeyNames,
     pub(super) setting_scope: SettingScope,
+    /// Whether each key can be validated without the others. Unlike `has_independent_keys`, a top-level `required`
+    /// makes this false.
     pub(super) is_property_only: bool,
     /// Whether `required` is the only keyword about the whole namespace, if there is any.
     pub(super) has_independent_keys: bool,
     /// Whether no keyword concerns a key without naming it.
     pub(super) names_all_its_keys: bool,
+    /// The lowest cluster version at which every member can compile the schema.
     pub(super) cluster_version: u16,
     /// Whether the schema has a content keyword that can be enforced.
     pub(super) has_content: bool,
@@ -281,7 +289,8 @@ fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) ->
     Ok((summary, Arc::new(validator)))
 }
 
-/// Returns whether a schema that fails in `mode` may be compiled again in lenient mode.
+/// Returns whether a schema that fails in `mode` may be compiled again in lenient mode. It may if at most
+/// `MAX_LARGE_PATTERNS` of its patterns fail in strict mode.
 fn may_retry(mode: CompileMode, patterns: &Patterns) -> bool {
     let is_large = |pattern: &&String| compile_pattern(pattern, "", CompileMode::Strict).is_err();
     mode == CompileMode::Strict && patterns.keys().filter(is_large).nth(MAX_LARGE_PATTERNS).is_none()
@@ -522,6 +531,8 @@ fn compile_pattern(pattern: &str, pointer: &str, mode: CompileMode) -> Result<Va
         })
 }
 
+/// Builds a table for each of `root_subschemas` that gives some key an `x-confman-*` rule. Also returns the compiled
+/// `patternProperties`, so that `KeyNames` need not compile them again.
 fn build_rule_tables(
     graph: &SchemaGraph<'_>,
     root_subschemas: &BTreeSet<usize>,

@@ -1,6 +1,11 @@
 //! A compiled schema: a small summary that reads need, and a much larger validator that only writes need.
 //!
 //! A schema from a `SchemaCache` does not own its validator, so holding many schemas does not hold many validators.
+//!
+//! A binding attaches a schema to a namespace, and `bound_at` is the cluster version at which that happened. A schema
+//! keeps the meaning that it had then, so that an upgrade does not change which values are valid. One `CompiledSchema`
+//! serves all its bindings, which is why many methods take `bound_at`. If translating the regular expressions to
+//! JavaScript's meaning changes one of them, the schema is compiled both ways, and `meaning_at` picks one.
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 
@@ -27,10 +32,11 @@ pub struct CompiledSchema {
     source: SchemaSource,
     summary: SchemaSummary,
     validator: ValidatorHandle,
-    /// Finds a validator that is evicted but still pinned.
+    /// Finds a validator that the cache has evicted, but that a caller of `pin` still holds.
     pinned: Mutex<Weak<SizedValidator>>,
     document: OnceLock<Value>,
-    /// For a binding that takes names literally, and for one that knows their spellings.
+    /// Which keys are secret. The first is for a binding that takes names literally, and the second for one that also
+    /// applies them to other spellings.
     secret_marks: [OnceLock<Option<Arc<SecretMarks>>>; 2],
     key_reach: OnceLock<Option<Arc<KeyReach>>>,
     /// What the schema means to a binding without [`Feature::JavaScriptPatterns`], if that differs.

@@ -1,5 +1,9 @@
 //! Describes the validator's errors without quoting the offending value, whether they are in a namespace's values or in
 //! a file that one of them holds.
+//!
+//! A `Fault` is one such description. `findings` turns it into the `Violation` that users see. A change is refused only
+//! for the faults that it adds, so each fault has a fingerprint by which it is recognized in the values before the
+//! change.
 
 use std::collections::BTreeMap;
 
@@ -21,6 +25,7 @@ pub(super) struct Fault {
     pub(super) pointer: String,
     pub(super) keyword: String,
     pub(super) message: String,
+    /// For `x-confman-allowed-values`, each allowed value with its description. Otherwise empty.
     pub(super) choices: BTreeMap<String, String>,
     /// The line in the outermost file, if the fault is in one.
     pub(super) line: Option<usize>,

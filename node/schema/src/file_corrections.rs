@@ -1,5 +1,9 @@
 //! Corrects what a `contentSchema` reports about a Spring file. A setting in any spelling satisfies `required`, and
 //! `notation` excuses placeholders and dotted names.
+//!
+//! For example, a `contentSchema` requires the object `server` with the member `port`, and the file has the one line
+//! `server.port: 80`. The validator reports that `server` is missing, although Spring would find the port. That fault
+//! is dropped. If `server` also requires `address`, which the validator never got to check, a fault for it is added.
 
 mod notation;
 
@@ -28,12 +32,14 @@ const STEPS_PER_VALUE: usize = 64;
 pub(super) struct FileCorrections {
     /// The line, pointer and message of each fault that Spring would not have.
     satisfied: BTreeSet<(Option<usize>, String, String)>,
-    /// What required members in another spelling lack in turn.
+    /// The faults to add: members that are missing from an object that the file has only in another spelling.
     pub(super) faults: Vec<Fault>,
 }
 
 impl FileCorrections {
     /// Checks the file `key` against the schemas at `roots`. This must run within a budget.
+    ///
+    /// Each root is the name of a `contentSchema` in the content index, and its position in the outline.
     pub(super) fn find(
         validator: &SizedValidator,
         roots: &[(&str, usize)],
@@ -64,12 +70,16 @@ impl FileCorrections {
         Some(found)
     }
 
+    /// Returns whether `fault` should be dropped, because Spring would not have it.
     pub(super) fn satisfies(&self, fault: &Fault) -> bool {
         self.satisfied
             .contains(&(fault.line, fault.pointer.clone(), fault.message.clone()))
     }
 
-    /// Adds the required members that `document` spells differently to a copy, one level in each round.
+    /// Finds the `required` faults of `document` that another spelling satisfies.
+    ///
+    /// Each round validates a copy, and inserts a stand-in for each missing member that the file has in another
+    /// spelling. The stand-in of an object is empty, so the next round reports the members that it requires.
     fn check_document(&mut self, index: &Validator<MeteredJson>, id: &str, key: &str, document: &Document) {
         let mut scalars = Scalars::default();
         scalars.add("", document.value());
@@ -91,6 +101,7 @@ impl FileCorrections {
                     parent.insert(name, member);
                     self.satisfied.insert((fault.line, fault.pointer, fault.message));
                 } else if round > 0 {
+                    // The ordinary validation reports what is missing in the first round, but not in later ones.
                     fault.fingerprint = Digest::of_canonical(&(key, fault.fingerprint));
                     self.faults.push(fault);
                 }

@@ -1,5 +1,10 @@
 //! Runs the validator and converts its errors into violations. Violations are bounded in size, never contain the
 //! offending value, and can be compared before and after a change.
+//!
+//! A finding is a violation with its fingerprint. The validator runs on each reading of the namespace, which is its
+//! values under the schema's names for the keys (see `readings`). For Spring files, `settings` adds findings, and
+//! `file_corrections` removes those that Spring would not have. Work is first tried within the quick budget, and
+//! repeated within the full one if that runs out.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -291,7 +296,11 @@ impl Validation<'_> {
     }
 
     /// Returns true if `object`, which is invalid, certainly has a finding that is not among the `existing` ones.
+    ///
+    /// It looks only at the first error of each reading, so `false` means that the caller must list them all.
     fn has_new_finding(&self, object: &NamespaceDocument, existing: &BTreeSet<Digest>) -> bool {
+        // An error is no finding if it is about the placeholder of a secret, or if `file_corrections` removes it. If no
+        // key allows for that and nothing was wrong before, any error is a new finding.
         let may_be_excused =
             |(key, form): (&str, ValueForm)| form.is_placeholder(&(self.rules)(key)) || self.reads_as_spring_file(key);
         if existing.is_empty() && !object.forms().any(may_be_excused) {

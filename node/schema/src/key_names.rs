@@ -2,6 +2,10 @@
 //!
 //! A key has one name of its own, which alone decides whether it is allowed and whether it meets `required`. It may also
 //! have aliases: the schema's other spellings of the same setting. They only add constraints and rules.
+//!
+//! A name is listed if the schema has it in `properties`, `required` or a dependency. If a schema lists `db.max-size`,
+//! the key `db.maxSize` has its own name `db.maxSize` and the alias `db.max-size`. A nested key is shown as `db/url`,
+//! but stored with a broken bar as `db¦url`, and a schema may use either form.
 
 mod build;
 
@@ -139,8 +143,11 @@ impl KeyNames {
         self.shape(name).is_some()
     }
 
-    /// Returns the name under which the schema sees the stored `key`. It has slashes, unless the schema spells that key as
-    /// it is stored.
+    /// Returns the name under which the schema sees the stored `key`. It has slashes, unless the schema spells that key
+    /// as it is stored.
+    ///
+    /// A listed name with slashes always wins. Otherwise, a schema that uses the broken bar gets the stored form if it
+    /// has no slash at all, lists that form, or has more patterns that match it.
     pub(super) fn own_name<'k>(&self, key: &'k str) -> Cow<'k, str> {
         let shown = to_shown(key);
         if !self.has_bar || shown == key || self.is_listed(&shown) {
@@ -181,8 +188,11 @@ impl KeyNames {
         found
     }
 
-    /// A regular expression cannot be normalized, so this tries each separator, also in lower case. A spelling counts if it
-    /// matches the patterns that `own` does, and more. So patterns that tell two spellings apart keep them separate.
+    /// Returns other spellings of `own` that match further `patternProperties`.
+    ///
+    /// A regular expression cannot be normalized, so this tries each separator, also in lower case. A spelling counts
+    /// if it matches the patterns that `own` does, and more. So patterns that tell two spellings apart keep them
+    /// separate.
     fn spellings_for_patterns(&self, own: &str) -> Vec<String> {
         let own_matches = self.matching_patterns(own);
         if own_matches.len() == self.patterns.len() {
@@ -242,6 +252,9 @@ impl KeyNames {
 
     /// Returns the protection that a key needs because it can hold a secret setting, or be a part of one. Only the name
     /// decides, since a key is secret in all its versions.
+    ///
+    /// If `db.password` is secret, so is the key `db`, unless the schema lists it as something other than an object or
+    /// array. If `db` is secret and not declared as a scalar, so is an unlisted key `db.password`.
     pub(super) fn overlapping_secrets(&self, own: &str) -> KeyRules {
         let shape = self.shape(own);
         if self.secrets.0.is_empty() || is_folder_entry(own) || shape.is_some_and(|shape| shape != Shape::Structure) {

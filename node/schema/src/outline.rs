@@ -1,4 +1,9 @@
 //! Finds the places at which a schema describes a setting, however either of them spells and nests its name.
+//!
+//! An `Outline` is what remains of the schema's graph after compiling: the member names and expected type of each
+//! subschema. A `Place` is a path through it. For example, the setting `server.maxSize` has the place
+//! `/server/max-size` in a schema with an object `server` that lists `max-size`, and the place `/server.max-size` in
+//! one that lists that dotted name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -202,7 +207,9 @@ impl Outline {
 /// Follows the elements of one name through an outline.
 struct Search<'a> {
     outline: &'a Outline,
+    /// The elements of the name in the form in which all spellings are equal, each ending with a line feed.
     normalized: &'a [&'a str],
+    /// The same elements as the setting spells them, for the members that the schema does not list.
     written: &'a [&'a str],
     steps: Vec<Step>,
     found: Vec<Place>,
@@ -212,6 +219,9 @@ struct Search<'a> {
 
 impl Search<'_> {
     /// Continues in the `subschemas` that describe the elements before `start`.
+    ///
+    /// A member that the schema lists takes precedence. Only if there is none, the next element is tried as the index
+    /// of a list and as the key of a map.
     fn visit(&mut self, subschemas: Vec<usize>, start: usize) {
         check_stack();
         let nodes = self.outline.applied_in_place(subschemas);
@@ -278,7 +288,7 @@ impl Search<'_> {
                 charge(STEPS_PER_VISIT + name.len() as u64);
                 members.entry(name.to_string()).or_default().push(*target);
             }
-            // Names that one schema lists stay separate.
+            // If the schema lists several spellings, and the setting has exactly one of them, only that one applies.
             let written = self.written[start..end].join(".");
             if members.contains_key(&written) {
                 members.retain(|name, _| *name == written);

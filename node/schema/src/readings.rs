@@ -2,6 +2,10 @@
 //!
 //! The first reading has each key under its own name. Further ones also put values under their aliases, as a client that
 //! merges spellings would. Every reading must be valid, so an alias can never loosen a schema.
+//!
+//! For example, the schema lists `db.port` and the namespace has the key `DB.PORT`. The first reading has only
+//! `DB.PORT`, and the second also has its value as `db.port`, where the schema's constraints reach it. The member
+//! `port` of an object `db` is read as `db.port` in the same way. `key_names` decides on the names.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -130,10 +134,11 @@ impl<'o> Reading<'o> {
         self.has_aliases && OWN_NAME_KEYWORDS.contains(&fault.keyword.as_str())
     }
 
-    /// Makes `fault` point to the stored key.
+    /// Makes `fault`, which points to a name in this reading, point to the stored key that has the value.
     pub(super) fn locate(&self, mut fault: Fault) -> Fault {
         let Some((name, rest)) = split_key(&fault.pointer) else {
-            // A refused name is quoted as the schema saw it, or it might seem to match.
+            // Messages show nested keys with slashes. A name that `propertyNames` refuses stays as the schema saw it,
+            // because with slashes it might seem to satisfy the rule.
             if fault.keyword != "propertyNames" {
                 fault.message = to_shown(&fault.message).into_owned();
             }

@@ -1,4 +1,9 @@
 //! Decides, by its name alone, which parts of a schema apply to the settings of a key.
+//!
+//! A setting is one Spring property, and `settings` checks it. The keys that need this check are called covered. There
+//! are two kinds. A Spring file is covered if the schema describes keys that the file could set, or has a
+//! `contentSchema` that applies to it. Another key, such as `server.port`, is covered if the `contentSchema` of
+//! `application.yml` lists `server`, and the schema does not list the key itself.
 
 use std::collections::BTreeSet;
 
@@ -13,6 +18,8 @@ use super::vocabulary::AppliesTo;
 
 const STEPS_PER_EDGE: u64 = 64;
 
+/// How a schema selects the keys that may be Spring files: by a name in `properties`, or by one of its
+/// `patternProperties`.
 enum Selector {
     Name(String),
     Pattern(String),
@@ -37,7 +44,7 @@ impl Selector {
     }
 }
 
-/// The `contentSchema`s of keys that may be Spring files.
+/// The `contentSchema`s that one name or pattern gives to keys that may be Spring files.
 pub(super) struct FileSchema {
     selector: Selector,
     /// The name of each in the content index, and its position in the outline.
@@ -63,7 +70,8 @@ pub(super) struct SettingScope {
 }
 
 impl SettingScope {
-    /// Searches for as long as the budget of a validation lasts.
+    /// Collects what the schema says about Spring files. If that exceeds the budget of a validation, the result has
+    /// only what was found until then.
     pub(super) fn find(graph: &SchemaGraph<'_>, names: &KeyNames) -> Self {
         let mut scope = Self::default();
         Budget::Full.run(|| scope.add_keys(graph, names)).unwrap_or_default();

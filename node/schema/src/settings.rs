@@ -3,6 +3,10 @@
 //! Spring merges keys and files into one set of properties. So what a schema says about a key also applies inside a
 //! Spring file, and the `contentSchema` of `application.yml` also applies to dotted names, other files and keys. Each
 //! setting is checked alone, in addition to the ordinary validation.
+//!
+//! For example, if the schema limits the key `server.port` to 65535, then `port: 70000` under `server` in
+//! `application.yml` is refused as well. `setting_scope` selects the keys to check, `outline` finds where the schema
+//! describes a setting, and `probe` validates it there.
 
 pub(super) mod probe;
 
@@ -26,7 +30,8 @@ use super::placeholders::resolve_defaults;
 use super::pointer::join;
 use super::setting_scope::FileSchema;
 
-// A violation of the keyword itself would forbid an undo or expiry that restores the file.
+// Reported instead of `x-confman-immutable`, whose violation would also forbid an undo or expiry that restores the
+// file.
 const IMMUTABLE_IN_FILE: &str = "x-confman-immutable-in-file";
 
 const STEPS_PER_SETTING: u64 = 64;
@@ -140,8 +145,11 @@ impl<'a> SettingCheck<'a> {
         }
     }
 
-    /// Refuses a setting whose `x-confman-*` keyword its file would evade. The file does not become secret instead, since
-    /// that would take it out of its `ConfigMap`.
+    /// Refuses a setting in a file if the schema has an `x-confman-*` rule for it that the file's own key lacks,
+    /// because the file would evade that rule.
+    ///
+    /// The file does not become secret instead, since that would take it out of its `ConfigMap`. `known` is `text` with
+    /// its placeholders replaced by their defaults, or `None` if only the application knows the value.
     fn rule_fault(&self, name: &str, text: &str, known: Option<&str>) -> Option<Fault> {
         let wanted = self.schema.setting_rules(name);
         let is_literal = known.is_some_and(|known| !known.is_empty());

@@ -33,8 +33,12 @@ pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action:
     allowed
 }
 
-/// Returns `true` if the caller may read `request`: with a role in its namespace, or because it asks for their approval,
-/// as a new root admin, by a descendant's rule or by an ancestor's floor.
+/// Returns `true` if the caller may read `request`: with a role in its namespace, or because it asks for their
+/// approval.
+///
+/// A request can ask four kinds of callers who have no role there: someone whom it would make a root admin, an approver
+/// whom a descendant's rule names, an admin of the floor, and a machine that a descendant's rule names. The floor is
+/// the highest ancestor that requires approval. Its admin must approve a request that lets deploys change more keys.
 pub(crate) fn may_read_request(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,

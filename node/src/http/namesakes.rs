@@ -1,4 +1,8 @@
 //! Tells a person who is refused that the cause may be the spelling of their name.
+//!
+//! Roles name their subjects exactly, so a role for `user:Ada` grants nothing to `user:ada`. For approvals, in
+//! contrast, two such names count as one person. `Identity::find_namesake` decides which names are that close. This
+//! module only adds a sentence to the error, and changes no decision.
 
 use confman_api::problem::Problem;
 use confman_core::ids::NamespacePath;
@@ -40,7 +44,7 @@ fn find_explanation(app: &App, ctx: &RequestContext, problem: &Problem) -> Optio
     }
 }
 
-/// Names a subject with a role in `namespace` that is spelt almost like `person`. Nobody else learns anything from that.
+/// Names a subject with a role in `namespace` that is spelt almost like `person`. It reveals no other subject.
 fn describe_role(app: &App, person: &Principal, namespace: &NamespacePath) -> Option<String> {
     let state = app.reader.state();
     let cluster = state.cluster().filter(|_| person.kind == PrincipalKind::User)?;

@@ -1,4 +1,8 @@
 //! Looks up the names of requests for the messages of a response.
+//!
+//! The state machine refers to a request by its ID, which for a `PublishRequest` is a Kubernetes UID. People know the
+//! object's name instead, so responses add it, as in `(UID is called launch)`. A name is shown only to a caller who may
+//! read that request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +57,8 @@ impl<'a, 'v> ReadableNames<'a, 'v> {
 }
 
 impl RequestNames for ReadableNames<'_, '_> {
-    /// A request that cannot be read keeps its ID, which works as well.
+    /// Returns `None` if the request has no Kubernetes object, cannot be loaded, or is hidden from the caller. The
+    /// message then has only the ID.
     fn object_of(&self, id: &RequestId) -> Option<RequestObject> {
         if !is_uid(id.as_str()) {
             return None;

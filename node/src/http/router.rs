@@ -195,7 +195,10 @@ async fn handle(
     })
 }
 
-/// What was not found stays as the caller wrote it, and an overloaded or failing node reads nothing more.
+/// Adds the names of the requests whose IDs `problem` mentions.
+///
+/// A 404 is left alone, so that it repeats only what the caller sent. So are 429 and 5xx, because an overloaded or
+/// failing node should do no further reads.
 fn with_request_names(app: &App, caller: &Caller, mut problem: Problem) -> Problem {
     if matches!(problem.status, 404 | 429 | 500..) {
         return problem;

@@ -1,4 +1,8 @@
 //! Tracks the settings that the `final` keys of one namespace protect from being overridden.
+//!
+//! A descendant namespace cannot override a `final` key, but a client could merge a differently named key into the same
+//! setting. For example, Spring reads `db.maxSize` as `db.max-size`, and as the member `max-size` of an object `db`. A
+//! nearer source is the property source of a namespace further down, which Spring prefers.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +33,11 @@ impl FinalLocks {
         self.dotnet.add_final(key, value);
     }
 
-    /// Returns `true` if `self` locks a Spring property of the descendant's `key` and `value` that `other` does not lock.
+    /// Returns `true` if `self` locks a Spring property of the descendant's `key` and `value` that `other` does not
+    /// lock.
+    ///
+    /// If `key` itself is final in `other`, all its properties count as locked there. With an empty `other`, this tells
+    /// whether `self` locks any property of the key.
     pub fn locks_more_than(&self, other: &Self, key: &ConfigKey, value: &ConfigValue) -> bool {
         let properties = possible_properties(key, value);
         let mut names = properties.keys().map(|name| property_name(name));
@@ -75,6 +83,7 @@ impl FinalLocks {
     /// `a[0]` and `a.0` both override `a=x,y`.
     pub(super) fn is_locked(&self, name: &SettingName) -> bool {
         let is_item_of = |list: &str| {
+            // Each element of a normalized name ends with a line feed, so this is the element after `list`.
             let next = name.as_str()[list.len()..].lines().next();
             next.is_some_and(|next| next.parse::<usize>().is_ok()) && self.properties.contains(list)
         };

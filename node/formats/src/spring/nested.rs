@@ -1,5 +1,8 @@
 //! Fits nested keys into Spring's property sources. As in Spring Cloud Consul, `hosts/0` is the property `hosts.0`, which
 //! Spring Boot binds to a list as well as to a map.
+//!
+//! A nested key is one with a slash in its name. A group holds the properties of one key, or of one document of a file.
+//! Groups are ordered by precedence, so the highest group or source is the one that comes first.
 
 use std::collections::{BTreeMap, BTreeSet};
 

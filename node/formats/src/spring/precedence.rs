@@ -1,5 +1,8 @@
 //! Tells whether one key overrides a property of another for some application and profile, in the order of
 //! [`super::build_ordered_sources`].
+//!
+//! For example, the key `server.port` and the file `application.yml` can both set the port. `confman-validate` uses
+//! this to warn about the keys that would override a setting of a standby change.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +24,9 @@ pub struct KeyProperties<'a> {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct FileName {
     profile: Option<String>,
+    /// 0 for `application.yml`. For a file that is named after a segment of the namespace's path, that segment's depth.
     application: usize,
+    /// The position among `yaml`, `yml` and `properties`.
     extension: usize,
 }
 
@@ -71,6 +76,10 @@ impl<'a> KeyProperties<'a> {
     }
 
     /// Returns whether this key wins a property that `other` has too, unless `other` is final.
+    ///
+    /// Files for different profiles never compete. Across namespaces the descendant wins, but while its profile is
+    /// active, an ancestor's profile file also beats a file without a profile. Within one namespace, profile files beat
+    /// plain keys, and plain keys beat the other files. Of two plain keys, the one that sorts last wins.
     pub fn outranks(&self, other: &Self) -> bool {
         if self
             .profile()

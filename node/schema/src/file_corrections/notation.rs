@@ -1,7 +1,9 @@
-//! Finds the faults that only Spring's notation causes: a placeholder, text that it converts, or another spelling of an
-//! allowed name.
+//! Finds the faults that a Spring file has only because of how Spring lets settings be written. Such a fault is
+//! excused, which means that it is not reported.
 //!
-//! The values of those settings are checked by `settings`.
+//! There are three causes: a placeholder such as `${PORT}`, text that Spring converts such as `"8080"` for an integer,
+//! and another spelling of an allowed name, such as `maxSize` for `max-size` under `additionalProperties: false`. The
+//! values of those settings are checked by `settings`.
 
 use jsonschema::error::ValidationErrorKind;
 use jsonschema::{ValidationError, Validator};
@@ -54,6 +56,11 @@ impl Notation<'_> {
         faults
     }
 
+    /// Returns whether Spring would not have `fault`, which is one of the faults of `error`.
+    ///
+    /// An unexpected property is excused if the schema allows it in another spelling. Text is excused if Spring
+    /// replaces or converts it, unless the schema forbids the setting with `false`. A failed `anyOf` or `oneOf` is
+    /// excused if all faults of one alternative are.
     fn excuses(&self, json: JsonRef<'_>, error: &ValidationError<'_>, fault: &Fault) -> bool {
         check_stack();
         let Some(value) = self.document.pointer(&fault.pointer) else {
@@ -90,8 +97,10 @@ impl Notation<'_> {
             .find(|place| place.expected != Expected::Object && place.pointer() == pointer)
     }
 
-    /// Returns whether `error` is only about the type of `text`, as for `"8080"` or `yes`. A setting that is checked alone
-    /// does not see the conditions of its object, so those stay.
+    /// Returns whether `error` is only about the type of `text`, as for `"8080"` or `yes`.
+    ///
+    /// The converted value is validated without the other members of its object, which an `if` may depend on. An error
+    /// under such an `if` is therefore never excused.
     fn is_valid_once_converted(&self, mut place: Place, text: &str, error: &ValidationError<'_>) -> bool {
         if place.expected == Expected::List || probe::depends_on_condition(error.evaluation_path().as_str()) {
             return false;
@@ -141,6 +150,7 @@ fn refuses_name(error: &ValidationError<'_>, depth: usize) -> bool {
             .all(|alternative| alternative.iter().any(|inner| refuses_name(inner, depth)));
     }
     if matches!(error.kind(), ValidationErrorKind::Type { .. }) {
+        // A type error above the setting means that the schema allows no object or list there to hold it.
         return error.instance_path().as_str().matches('/').count() < depth;
     }
     matches!(

@@ -1,4 +1,7 @@
 //! Validates one setting, in a document that has nothing else, and keeps only the faults of that setting.
+//!
+//! For example, `server.port` with the text `80` is validated as `{"server": {"port": 80}}`. That document lacks all
+//! other settings, so errors about its objects, such as a missing `required` member, are ignored.
 
 use jsonschema::error::ValidationErrorKind;
 use jsonschema::{ValidationError, Validator};
@@ -65,6 +68,9 @@ fn validate(validator: &Validator<MeteredJson>, place: &Place, value: Value) -> 
 }
 
 /// Returns whether the value at `depth` causes `error` whatever the other settings are.
+///
+/// That holds for an error on the value itself, unless it depends on an enclosing `if`. It holds for an enclosing
+/// `anyOf` or `oneOf` if some alternative refuses the value, and each of the others does so too or has a type error.
 fn is_about_setting(error: &ValidationError<'_>, depth: usize) -> bool {
     if error.instance_path().as_str().matches('/').count() == depth {
         return !depends_on_condition(error.evaluation_path().as_str());

@@ -42,10 +42,12 @@ pub(crate) struct ViewKey {
     pub(crate) accepts_gzip: bool,
 }
 
-/// A view's revision, and the log index at which its values last changed.
+/// Two log indexes that tell when an effective view last changed.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ViewIndex {
+    /// Rises whenever a response may have changed, even for a new role. It is part of the cache key.
     pub(crate) revision: u64,
+    /// The change index, which rises only when the view's values have changed.
     pub(crate) changed: u64,
 }
 

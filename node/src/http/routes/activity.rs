@@ -1,5 +1,8 @@
 //! Serves the activity feed. `events` reads the audit log of a subtree, newest first; `changes` adds people and values
 //! from requests and history. The events of one log entry form one item.
+//!
+//! An item is one change, such as a published change set, with an entry for each of its keys. A page ends at its limit
+//! of items, keys, bytes of values or time, so an item with many keys can continue on the next page.
 
 mod changes;
 mod events;
@@ -58,11 +61,15 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
     .await
 }
 
-/// Whether `event` is the outcome of a direct write that follows a rollout's move, which says who made it and why.
+/// Whether `event` records how the rollout of a direct write ended, and is not the first event of its log entry.
+///
+/// The earlier event is the step of the rollout, which already says who took it and why, so the feed leaves this one
+/// out.
 fn repeats_rollout_move(event: &AuditEvent) -> bool {
     event.seq > 0 && event.action == AuditAction::NamespaceUpdated && event.detail().target.is_some()
 }
 
+/// Reads the items before the position `before`, newest first, and returns them with the cursor of the next page.
 fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>) -> ScanResult<ActivityView> {
     let mut events = MergedEvents::new(scan, before)?;
     let mut history = PageHistory::new(scan.view);
@@ -87,6 +94,7 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
         let starts_item = is_listed && items.last().is_none_or(|item| item.index != event.position.index);
 
         let is_full = (starts_item && items.len() == scan.limit) || keys == limits::PAGE_SIZE.value || values.is_full();
+        // Every page consumes at least one event, so that the cursor always advances.
         if last.is_some() && (is_full || scan.is_out_of_time()) {
             next = last;
             break;

@@ -1,5 +1,9 @@
 //! Serves the key-value reads of Azure App Configuration. A store is a namespace, and its labels are that namespace's
 //! children. Each holds its effective keys.
+//!
+//! For example, `/azure/shop/kv?label=prod` lists the effective keys of `/shop/prod`, and the empty label those of
+//! `/shop`. The store's namespace is called the root here. `Served` is the view of a namespace that the caller gets
+//! during a rollout, and `shadowed` removes the settings that .NET would merge in the wrong order.
 
 mod filter;
 mod key_value;
@@ -105,7 +109,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let namespaces: Vec<_> = labels.values().collect();
     let rendered = adapter::cached(app, ctx, &namespaces, &inputs, render).await?;
 
-    // A conditional request only asks whether to reload.
+    // A later page must fit the first one. A conditional request is exempt, because it only asks whether to reload.
     if let Some(expected) = first_page_change.filter(|_| !ctx.headers().contains_key(IF_NONE_MATCH)) {
         check_unchanged(app, ctx, &labels, expected, rendered.revision).await?;
     }
@@ -140,6 +144,7 @@ fn resolve_labels(
     let authorize = |path: &NamespacePath| adapter::authorize(ctx, namespaces, path);
     let mut labels = Labels::new();
     for pattern in patterns {
+        // Azure's clients write the empty label as a NUL character.
         let name = pattern.text.trim_start_matches('\0');
         if pattern.is_prefix {
             let (parent, prefix) = (child_path(root, ""), child_path(root, name));

@@ -22,6 +22,9 @@ use crate::http::response::reply;
 const MAX_VERSIONS_SEARCHED: usize = 32;
 
 /// Compares the expected digests with the live ones, in a linearizable read.
+///
+/// For a key with a temporary value, the response also says whether the key returns to the expected value afterwards.
+/// For any other key that differs, it says when that was last written.
 pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let CompareRequest { namespace, expected } = body::read_json(ctx, body).await?;
     app.read_barrier().await?;
@@ -29,6 +32,8 @@ pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Resp
         let mut response = CompareResponse::default();
         let mut history = History::new(view);
         for (key, digest) in expected {
+            // No rollout is passed in, so a key has a stack only while it has a temporary change. `settled` is the
+            // permanent value that returns when that ends.
             if let Some(stack) = history.stack(&namespace, &key, &Withheld::default())? {
                 response.temporary.insert(key.clone(), stack.settled.digest == digest);
             }
@@ -51,6 +56,8 @@ pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Resp
     reply::json(&compared.await?)
 }
 
+/// Says when `key` was last written, and by which request unless that was an undo or expiry. If the key should be
+/// absent, also says when it was deleted before that write.
 fn find_last_write(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
@@ -75,6 +82,7 @@ fn find_last_write(
 
 /// Finds the newest deletion before `last`, passing over those that were undone or have expired.
 fn find_deletion(view: &SnapshotView<'_>, last: &Version) -> Result<Option<Version>, ReadError> {
+    // An undo or expiry names the version that it restores. Going there skips the versions that it took back.
     let earlier = |version: &Version| version.restores.unwrap_or(version.number.saturating_sub(1));
     let mut number = earlier(last);
     for _ in 0..MAX_VERSIONS_SEARCHED {

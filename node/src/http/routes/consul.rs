@@ -1,5 +1,10 @@
 //! Serves the reads of Consul's KV API, and the routes that its clients use as health checks. A Consul folder is a
 //! namespace, and holds that namespace's effective keys; [`folders`] serves the other folders.
+//!
+//! A path such as `shop/db/url` can name the key `url` of `/shop/db`, or the nested key `db/url` of `/shop`. The
+//! deepest namespace on the path answers, with two exceptions. If it does not exist, the nearest one above it answers,
+//! which is called the holder. If it was created while an ancestor had keys in its folder, that ancestor, the keeper,
+//! answers until it has deleted them all. That deletion hands the folder over (see `confman_core::folder_owner`).
 
 mod folders;
 mod handover;
@@ -42,6 +47,8 @@ const INDEX_HEADER: HeaderName = HeaderName::from_static("x-consul-index");
 const KNOWN_LEADER_HEADER: HeaderName = HeaderName::from_static("x-consul-knownleader");
 const LAST_CONTACT_HEADER: HeaderName = HeaderName::from_static("x-consul-lastcontact");
 
+/// The form of the response: one key with its metadata, one bare value (`?raw`), all keys with a prefix (`?recurse`),
+/// or only their names (`?keys`).
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Shape {
     Pair,
@@ -59,9 +66,11 @@ struct KvQuery {
     pattern: NamePattern,
     shape: Shape,
     served: Served,
-    /// The namespace that the path names, if it is missing or waits for its folder, and `namespace` answers in its place.
+    /// The namespace that the path names, if a holder or keeper answers in its place. `namespace` is then that
+    /// ancestor.
     missing: Option<NamespacePath>,
-    /// The ancestors that can hand the folder over or take it back, with the reader's view of each.
+    /// The ancestors whose keys decide whether there is a keeper, with the reader's view of each. A change in one of
+    /// them can change the response, so it raises the index.
     deciders: Vec<(NamespacePath, Served)>,
 }
 
@@ -111,7 +120,8 @@ impl KvQuery {
         }
 
         adapter::authorize(ctx, &namespaces, &query.namespace)?;
-        // After a comma comes a profile that no namespace can be named after.
+        // Spring writes a profile as `orders,prod`. The folder ends with the comma if the profile is not a valid name
+        // for a namespace, and is then treated like a missing namespace.
         if !namespaces.contains_key(&query.namespace) || query.folder.ends_with(',') {
             query.move_to_holder(&namespaces, ctx.authenticated()?);
         }
@@ -299,7 +309,10 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
     run_blocking(render).await?
 }
 
-/// Keeps what Spring may layer over its other folders. Inherited keys would undo another profile's overrides.
+/// Keeps only the profile's own keys, without those that override a final key.
+///
+/// Spring reads a folder such as `orders,prod` on top of its other folders, so inherited keys in it would undo another
+/// profile's overrides.
 fn retain_profile_keys(
     view: &SnapshotView<'_>,
     profile: &NamespacePath,

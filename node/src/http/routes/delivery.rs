@@ -1,5 +1,11 @@
 //! Says how far a change has got on its way to applications. This reads the ledgers of the change's namespace, its
 //! ancestors and its descendants. A ledger is a [`Rollout`]'s record of the changes that it has not finished with.
+//!
+//! Several rollouts can have the same change, because descendants inherit it, and the worst of their states is
+//! reported. A change that no ledger lists is delivered, unless later changes have replaced it, its rollouts skipped
+//! it, or one of them is blocked. Throughout, `source` is the namespace in which the change was published, and `owner`
+//! one that has a rollout. The layers of a key are the values that some reader can still get, now or once a change has
+//! ended.
 
 pub(super) mod steps;
 
@@ -30,14 +36,15 @@ use crate::http::App;
 use crate::http::request_names::ReadableNames;
 use crate::http::routes::page_history::PageHistory;
 
-/// With several rollouts, the first of these states counts. A descendant queues what its ancestor is rolling out.
+/// With several rollouts, the first of these states counts. `RollingOut` comes before `Queued`, because a descendant
+/// queues what its ancestor is rolling out.
 const PRECEDENCE: [DeliveryState; 4] = [
     DeliveryState::Failed,
     DeliveryState::RollingOut,
     DeliveryState::Queued,
     DeliveryState::Baking,
 ];
-/// For this many keys of a change, later values are searched for its lines.
+/// For at most this many keys of a change, later values are searched for the lines that it wrote.
 const MAX_COMPARED_KEYS: usize = 10;
 
 /// Lists the ancestors of `path`, its own namespace and its descendants, each before its own descendants.
@@ -48,6 +55,8 @@ pub(super) fn relatives<'n>(namespaces: &'n Namespaces, path: &'n NamespacePath)
     found
 }
 
+/// Describes the change that `request` has published, or says that there is none. Returns `None` if only the operator
+/// can tell.
 pub(super) fn of_request(
     page: &mut PageHistory<'_, '_>,
     caller: &AuthenticatedCaller,
@@ -119,6 +128,7 @@ pub(super) fn of_change(
         let rollout = stored.as_deref().unwrap_or(in_memory);
 
         let own = rollout.entries().find(|change| change.overlaps(source, index, index));
+        // The entries of the earlier changes whose values this undo or expiry brought back.
         let uncovered = rollout
             .entries()
             .filter(|change| {
@@ -171,6 +181,7 @@ pub(super) fn of_change(
         }));
     }
 
+    // The operator runs a legacy rollout outside the ledger, so the nodes cannot tell whether it has finished.
     let is_known = !owners
         .iter()
         .any(|owner| owner.has_legacy_rollout() && inheritance_layers(namespaces, &owner.path).contains(source));
@@ -210,8 +221,10 @@ fn receiving_rollouts<'n>(
     found
 }
 
-/// Returns whether a rollout or watch has tested the delivered change at log `index`. None tests an applied deploy on
-/// the users of its `ConfigMap`.
+/// Returns whether a rollout or watch has tested the delivered change at log `index`.
+///
+/// A deploy that was applied to its `ConfigMap` at once does not count, since the pods had its files before any
+/// rollout.
 pub(super) fn was_monitored(view: &SnapshotView<'_>, source: &NamespacePath, index: u64) -> Result<bool, ReadError> {
     let deploy = DeployRecord {
         namespace: source,
@@ -243,7 +256,7 @@ pub(super) fn is_idle(rollout: &Rollout) -> bool {
     rollout.changes.iter().all(WithheldChange::has_failed)
 }
 
-/// Describes the first blocked rollout that gets the values of `source` and `counts`.
+/// Describes the first blocked rollout that gets the values of `source`, among those for which `counts` returns true.
 pub(super) fn find_blocked(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
@@ -268,6 +281,9 @@ pub(super) fn find_blocked(
 }
 
 /// Describes the change that wrote `versions` if no application has any of it, or will have it again.
+///
+/// Returns `None` if one of the versions is still the newest or one of its key's layers, or if a later value keeps one
+/// of its edits, as the next edit of a file usually does. A change that had failed is reported as failed.
 fn of_replaced_change(
     page: &mut PageHistory<'_, '_>,
     source: &NamespacePath,
@@ -301,8 +317,8 @@ fn of_replaced_change(
     Ok((!is_carried && !versions.is_empty()).then(|| plain(DeliveryState::Replaced)))
 }
 
-/// Returns whether one of `layers` keeps a place that version `number` of a file or object has changed.
-/// A secret is never compared.
+/// Returns whether one of `layers` keeps an edit that version `number` made to a file or object. A secret is never
+/// compared.
 fn has_lines_of(
     view: &SnapshotView<'_>,
     source: &NamespacePath,
@@ -340,6 +356,11 @@ fn has_parts(value: &ConfigValue) -> bool {
     has_lines || value.value_type() == ValueType::Json
 }
 
+/// Returns the state of one entry of a ledger.
+///
+/// An entry is covered if it is in `rollout.covered` rather than `rollout.changes`, because later changes have
+/// overwritten all its keys. It then counts as replaced, unless a temporary value hides it, after whose end it can
+/// return. A ledger that only watches withholds nothing, so its queued changes are already baking.
 fn state_of(rollout: &Rollout, change: &WithheldChange) -> DeliveryState {
     let is_covered = rollout.changes.iter().all(|listed| listed.index != change.index);
     let is_in_stage = rollout.attempt.as_ref().is_some_and(|attempt| attempt.stage.is_some());

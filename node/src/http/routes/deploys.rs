@@ -1,4 +1,10 @@
-//! Checks a deploy, or the keys of an object, for admission, and publishes, follows and withdraws it for the operator.
+//! Serves the routes for deploys. A deploy is an edit of an adopted `ConfigMap`, such as by `helm upgrade`, that the
+//! operator publishes without review.
+//!
+//! The admission webhook calls `admit` to learn whether the nodes would accept the edit, and `find_secrets` to learn
+//! which keys are secret. It has no login, and signs these requests with a stamp key. The operator then calls
+//! `publish`, follows the rollout with `read`, and takes a deploy back with `withdraw`. To rehearse a deploy is to
+//! validate and apply its command as a dry run, which writes nothing.
 
 mod files;
 mod stamp;
@@ -57,6 +63,8 @@ pub(in crate::http) async fn find_secrets(
     clippy::wildcard_enum_match_arm,
     reason = "the other rejections mean the same as in a publish"
 )]
+/// Tells whether the rules allow a deploy. It ignores `Plan::obstacle`, which only makes a deploy wait. Fails without a
+/// quorum.
 pub(crate) async fn check(app: &App, request: DeployRequest) -> Result<DeployVerdict, Problem> {
     app.read_barrier().await?;
     let validator = app.validator().clone();
@@ -72,7 +80,10 @@ pub(crate) async fn check(app: &App, request: DeployRequest) -> Result<DeployVer
     }
 }
 
-/// Rehearses first, because the operator retries, and a rejected command would put its files into the log each time.
+/// Publishes a deploy, and responds with the verdict.
+///
+/// It is rehearsed first, because the operator retries, and a rejected command would put its files into the log each
+/// time.
 pub(in crate::http) async fn publish(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let request: DeployRequest = body::read_json(ctx, body).await?;
@@ -95,7 +106,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let id = ctx.parameter("id").unwrap_or_default().to_owned();
     let applied = app.read_barrier().await?.index;
     let progress = app.read_blocking(move |view| match DeployRecord::find(view, &namespace, &id)? {
-        // A view's rows can be newer than its ledgers.
+        // The stored record can be newer than the rollouts in memory, which would not list the deploy yet.
         Some(deploy) if deploy.index > applied => Ok(DeployProgress::RollingOut),
         Some(deploy) => deploy.progress(view),
         None => Ok(DeployProgress::Unknown),

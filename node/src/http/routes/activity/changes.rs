@@ -70,6 +70,8 @@ pub(super) fn describe(
     })
 }
 
+/// Says how far the change of `event` has got on its way to applications. An undo or expiry also depends on the earlier
+/// changes whose values it brought back.
 pub(super) fn describe_delivery(
     scan: &Scan<'_, '_>,
     page: &mut PageHistory<'_, '_>,
@@ -98,7 +100,8 @@ fn restored_changes(
     let mut restored = BTreeSet::new();
     for &(key, number) in versions {
         let mut layer = history.at(namespace, key, number)?;
-        // A direct write restores nothing, even if its layer has been undone since.
+        // `layer` is the change that first wrote this version's value. If that is this log entry, nothing was restored.
+        // A direct write restores nothing either, even if it has been undone since.
         if layer.index == index
             || view
                 .version(namespace, key, number)?
@@ -188,6 +191,10 @@ fn describe_request(view: &SnapshotView<'_>, request: &PublishRequest) -> Activi
     }
 }
 
+/// Describes the key of `event` with its values before and after the change, which are the two sides.
+///
+/// On a side where the namespace had no value of its own, the inherited one is shown. `replaced` says that the key has
+/// a newer version by now.
 pub(super) fn describe_key(
     scan: &Scan<'_, '_>,
     values: &mut ValueLoader<'_, '_>,
@@ -287,7 +294,8 @@ fn inherited_origin(
             && let Some(version) = version_before(scan.view, &entry, event.position.index)?
             && version.value.is_some()
         {
-            // If `inherit` may have been off at the time, only the ancestor's readers are known to have seen the value.
+            // A caller without a role in the ancestor sees its value only if it was certainly inherited at the time. If
+            // a namespace below the ancestor has changed its settings since, `inherit` may have been off.
             let lineage = lineage(scan.view.namespaces(), &event.resource.namespace);
             let mut below = lineage.iter().take_while(|it| it.path != ancestor);
             let is_visible = scan.may_read(&ancestor) || below.all(|it| it.revision < event.position.index);

@@ -1,5 +1,13 @@
 //! Streams the whole audit chain as JSON lines, oldest first, holding only a few events in memory. Events that are
 //! filtered out, or that the caller may not read, become stubs, so that the chain can still be verified.
+//!
+//! A verifier checks the rules of review as well as the hashes, and one of an earlier release would report some newer
+//! kinds of events as violations. Those events become stubs too, unless the query asks for them with `erased`, `full`,
+//! `allTimes` or `allRequests`. The first line then says `filtered` if a version may be hidden, so that verifiers
+//! accept the gap. `docs/reference/audit-format.md` describes these parameters and events.
+//!
+//! A reset is a correction of the log's time by root admins, after a wrong clock. An attestation is the later event
+//! that records the erasure of a comment. `had_owner` says that the cluster began with one owner and with review off.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -58,7 +66,10 @@ impl ExportScope {
         (*namespace == self.namespace || namespace.is_below(&self.namespace)) && (self.is_readable)(event)
     }
 
-    /// Returns the resets whose wrongly dated events are hidden. Those can be verified only together with their reset.
+    /// Returns the time resets whose wrongly dated events this export hides: either all resets or none.
+    ///
+    /// Such events can be verified only together with their reset. So they are shown only in a full export without a
+    /// filter that asks for them, and that includes the event of every reset.
     fn hiding_resets(
         &self,
         view: &SnapshotView<'_>,
@@ -96,6 +107,7 @@ impl ExportScope {
         self.may_cover(view, cluster, |event| Ok(needs_full_export(event)))
     }
 
+    /// Whether the lack of `allRequests` may hide an event that the export would otherwise show.
     fn may_hide_requests(
         &self,
         view: &SnapshotView<'_>,
@@ -108,7 +120,8 @@ impl ExportScope {
         self.may_cover(view, cluster, |event| breaks_earlier_rules(view, event, had_owner))
     }
 
-    /// Whether it covers a matching event from cluster version 5 on, or there are too many events to tell.
+    /// Whether the export covers an event for which `matches` holds, from cluster version 5 on. Also true if there are
+    /// too many events to tell.
     fn may_cover(
         &self,
         view: &SnapshotView<'_>,
@@ -163,7 +176,7 @@ fn breaks_earlier_rules(view: &SnapshotView<'_>, event: &AuditEvent, is_review_o
         return Ok(false);
     };
     if event.action == AuditAction::ConfigUnreviewed {
-        // They count this as a direct write, which is permanent and looks past nothing.
+        // They take this for a direct write, which never expires and has no `restsOn`.
         return Ok(workflow.terms.expires_after.is_some() || needs_full_export(event));
     }
     Ok(is_review_off || event.is_of_unreviewed_request() || is_late_undo(view, event)?)
@@ -184,10 +197,13 @@ fn is_late_undo(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<bool, Rea
     Ok(published_at.is_some_and(|time| event.time >= window.end_from(time)))
 }
 
+/// Whether `event` has `change.restsOn`, which names an earlier version that it builds on. Verifiers before 0.5.0
+/// reject that.
 fn needs_full_export(event: &AuditEvent) -> bool {
     event.change.as_ref().is_some_and(|change| change.rests_on.is_some())
 }
 
+/// Whether `event` undoes a version while a later temporary value of the same key stays live.
 fn is_undo_beneath(event: &AuditEvent) -> bool {
     event.change.as_ref().is_some_and(|change| change.undoes.is_some())
 }
@@ -374,7 +390,11 @@ impl AuditExporter {
         Ok(())
     }
 
-    /// An erased event is shown only together with its attestation, without which it would count as altered.
+    /// Returns whether `event` is exported in full rather than as a stub.
+    ///
+    /// The export must cover it, the filter must match it, and the query must ask for its kind if earlier verifiers
+    /// reject that. An erased event is shown only together with its attestation, without which it would count as
+    /// altered. Hiding an undo can turn `is_full` off for the rest of the export.
     fn is_shown(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<bool> {
         if !self.scope.has_all_requests
             && breaks_earlier_rules(view, event, self.is_review_off).map_err(io::Error::other)?
@@ -386,7 +406,8 @@ impl AuditExporter {
             }
             return Ok(false);
         }
-        // Without this undo, the later expiry would seem to skip a version that still stands.
+        // Once a version of a key is shown, an undo beneath its temporary value passes every filter. Without that undo,
+        // the later expiry would seem to skip a version that still stands.
         let is_needed = is_undo_beneath(event) && written_key(event).is_some_and(|key| self.shown_keys.contains(&key));
         let is_visible = self.scope.covers(event)
             && self.hiding_resets.corrected(event.position.index, event.time) == event.time

@@ -1,4 +1,8 @@
 //! Leaves out the settings that would override a nearer or final one in .NET, which merges keys that Confman keeps apart.
+//!
+//! For example, `/shop` has an object `Db` with the member `Url`, and `/shop/prod` has the key `Db:Url`. The effective
+//! view has both keys, but to .NET they are one setting, and the client would keep whichever it reads last. Such keys
+//! are rivals. The response has the object without `Url`, so that the value of the nearer namespace wins.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +21,11 @@ use crate::budget::large_work;
 use crate::http::decrypt_version;
 use crate::secrets::Secrets;
 
-/// The precedence of a key, where the lowest rank wins. Final keys come first, from the root down, and then the others,
-/// from the namespace up. Within a namespace, nested keys come after those in .NET's own spelling.
+/// The precedence of a key, where the lowest rank wins: whether it is not final, the order of its namespace, and
+/// whether it is nested.
+///
+/// Final keys come first, from the root down, and then the others, from the namespace up. Within a namespace, nested
+/// keys come after those in .NET's own spelling.
 type Rank = (bool, usize, bool);
 
 /// The effective values that may share a setting with a key of one page, by precedence.
@@ -26,7 +33,8 @@ type Rank = (bool, usize, bool);
 pub(super) struct Rivals(BTreeMap<Rank, Vec<Version>>);
 
 impl Rivals {
-    /// A client merges only what it loads, so a key counts if it matches one of `selected` or is final.
+    /// Loads the rivals of the keys on `page`. A client merges only what it loads, so a key counts if it matches one of
+    /// `selected` or is final.
     pub(super) fn load(
         view: &SnapshotView<'_>,
         namespace: &NamespacePath,
@@ -62,7 +70,8 @@ impl Rivals {
         Ok(rivals)
     }
 
-    /// Returns what is left of each value. Values of one rank stay as they are, and the client picks the last.
+    /// Returns what is left of each value without the settings that a key of a lower rank has. Values of one rank do
+    /// not remove each other's settings, and the client picks the last.
     pub(super) fn resolve(self, secrets: &Secrets) -> Result<BTreeMap<ConfigKey, Remainder>, Problem> {
         let (mut claims, mut remainders) = (Claims::default(), BTreeMap::new());
         for ((is_overridable, ..), versions) in self.0 {

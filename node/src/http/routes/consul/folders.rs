@@ -1,5 +1,8 @@
 //! Serves the folders that are not namespaces. Their keys are in the nearest namespace above, with
 //! [`FOLDER_SEPARATOR`] for each slash, so one view holds a whole tree.
+//!
+//! For example, without a namespace `/shop/db`, the path `shop/db/url` is the key `db¦url` of `/shop`. Moving a query
+//! makes such an ancestor its namespace, and moves the rest of the folder to the start of its key pattern.
 
 use confman_core::access::Action;
 use confman_core::entry::Version;

@@ -1,4 +1,8 @@
 //! Turns the files of a deploy into the keys and values that a projection renders as exactly those files.
+//!
+//! A deploy's files are the changed entries of a `ConfigMap`. The namespace's `DeployScopes` say which keys each
+//! `ConfigMap` may change, and with which prefix. Each file is compared with its `DeployBase`, the key's last good
+//! permanent value, and left out if it equals that and no other change of the key is under way.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +25,8 @@ use crate::validate::{ValidationError, Validator};
 pub(super) struct Plan {
     /// Leaves out the files that are served already.
     pub(super) command: PublishDeploy,
-    /// What the command would have to wait for.
+    /// Why the command cannot be published yet: one of its keys has an unfinished change, or has changed since the
+    /// operator merged the deploy.
     pub(super) obstacle: Option<Rejection>,
 }
 
@@ -53,7 +58,8 @@ impl Plan {
         let scopes = own
             .map(|own| DeployScopes::from_labels(&own.settings.labels))
             .unwrap_or_default();
-        // Apply refuses what is out of scope. Nothing may be compared with it here.
+        // The state machine refuses a `ConfigMap` or key that is out of scope. Such files must not be compared with the
+        // stored values here.
         let Some(scope) = scopes.0.get(&request.config_map) else {
             return Ok(plan);
         };
@@ -82,6 +88,8 @@ impl Plan {
 
                 let (before, text) = (file.before, value.clone());
                 let change = DeployedValue { before, value: text };
+                // A trial is a staged edit of a temporary value, which is withdrawn again after the stages. It does not
+                // wait for that temporary change to end.
                 if request.is_applied || !DeployBase::is_trial(view, &lineage, &key, &change)? {
                     plan.obstacle = plan.obstacle.or_else(|| base.find_obstacle(&key, before));
                 }
