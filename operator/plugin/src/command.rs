@@ -115,7 +115,7 @@ pub(crate) enum Command {
     Activate(activate::Activate),
     /// Make all changes of a namespace wait, for some time or until it is unfrozen.
     Freeze(freeze::FreezeArgs),
-    /// Lift the freeze of a namespace. Unless review is off, another admin must approve.
+    /// Lift the freeze of a namespace. Unless review is off, it needs approval.
     Unfreeze(freeze::NamespaceArgs),
     /// Show, promote or abort the staged delivery of published changes.
     #[command(subcommand)]
@@ -130,7 +130,7 @@ pub(crate) enum Command {
     Restore(restore::Restore),
     /// Show the audit log, or verify its hash chain.
     Audit(audit::Audit),
-    /// Erase every copy of a pasted secret from the history. Unless review is off, another admin must approve.
+    /// Erase every copy of a pasted secret from the history. Unless review is off, it needs approval.
     Erase(erase::Erase),
     /// Show which encryption keys are in use, re-encrypt values with the current one, or retire one.
     EncryptionKeys(encryption_keys::EncryptionKeys),

@@ -12,8 +12,8 @@ mod checks;
 mod values;
 
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, ReaderRollout, WorkloadRef};
-use confman_translate::adoption::moving::MOVE_ANNOTATION;
 use confman_translate::adoption::NEXT_OWNER_ANNOTATION;
+use confman_translate::adoption::moving::MOVE_ANNOTATION;
 use confman_translate::config_map::standing::Marks;
 use kube::ResourceExt as _;
 use serde_json::json;
