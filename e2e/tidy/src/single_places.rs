@@ -62,9 +62,9 @@ const RULES: [Rule; 5] = [
         context: &[],
         // The plugin also names the annotations in its messages, and sets the one of consent.
         fragments: &[
-            "is_adopted(&",
-            "is_paused(&",
-            "consents_to(",
+            "::is_adopted",
+            "::is_paused",
+            "consents_to",
             "adopter(",
             "owner_name(",
             "(ADOPT_ANNOTATION)",

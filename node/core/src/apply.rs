@@ -4,7 +4,7 @@
 //!
 //! 1. `idempotency` returns the stored outcome if the proposal retries an earlier write.
 //! 2. `commands` dispatches to the command's handler, which identifies and authorizes the caller.
-//! 3. The handler checks the rules: `write_rules` for values, `workflow` for requests, `governance` for settings.
+//! 3. The handler checks the rules: `workflow` for values and requests, `governance` for settings.
 //! 4. `journal` collects the changed rows, audit events and webhook deliveries.
 //! 5. `staging` withholds the changed values from the applications that a rollout protects.
 //! 6. `settings_history` keeps the old and new settings.
@@ -37,7 +37,6 @@ mod steps;
 mod unsettled;
 mod validation;
 mod workflow;
-mod write_rules;
 
 use context::{ApplyError, Context};
 pub use deletion_obstacles::list_deletion_obstacles;

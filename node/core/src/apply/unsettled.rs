@@ -222,13 +222,13 @@ pub(super) fn check_not_final_beneath<V: StateView>(
     })
 }
 
-/// Rejects a direct write of a key that an active standby change has set.
+/// Rejects a direct write of a key that an active standby change has set. `last` is the key's last version.
 pub(super) fn check_replaces_no_activation<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &ConfigKey,
+    last: u64,
 ) -> ApplyResult<(), V> {
-    let last = context.last_version(namespace, key)?;
     if last == 0
         || context
             .view
@@ -251,14 +251,13 @@ pub(super) fn check_replaces_no_activation<V: StateView>(
     }
 }
 
-/// Rejects a direct write of a value that adds an override of a key which an ancestor's active standby change has set.
+/// Rejects a direct write that adds an override of a key which an ancestor's active standby change has set.
 pub(super) fn check_overrides_no_activation<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
-    namespace: &NamespacePath,
     key: &ConfigKey,
 ) -> ApplyResult<(), V> {
-    if !context.has(Feature::OneActivation) || context.live_head(namespace, key)?.is_some() {
+    if !context.has(Feature::OneActivation) {
         return Ok(());
     }
     match context.with_history(|history| history.inherited_activation(lineage, key))? {
@@ -268,24 +267,6 @@ pub(super) fn check_overrides_no_activation<V: StateView>(
         ))?,
         None => Ok(()),
     }
-}
-
-/// Rejects publishing `request` without review if it would replace or override an active standby change, as a direct
-/// write may not.
-pub(super) fn check_request_keeps_activations<V: StateView>(
-    context: &Context<'_, V>,
-    request: &PublishRequest,
-    lineage: &Lineage,
-) -> ApplyResult<(), V> {
-    let namespace = &request.namespace;
-    for change in request.effective_changes() {
-        let key = change.key;
-        check_replaces_no_activation(context, namespace, key)?;
-        if change.value.is_some() {
-            check_overrides_no_activation(context, lineage, namespace, key)?;
-        }
-    }
-    Ok(())
 }
 
 /// Rejects giving `changes` to every reader for good, if that would make a temporary value permanent.

@@ -2,7 +2,7 @@
 
 pub(super) mod activation;
 pub(super) mod approval;
-pub(super) mod composition;
+mod composition;
 pub(super) mod decide;
 pub(super) mod extension;
 mod machine_review;
@@ -18,3 +18,4 @@ pub(super) mod spec;
 pub(super) mod teams;
 pub(super) mod terms;
 pub(super) mod undo;
+pub(super) mod write_rules;

@@ -42,7 +42,7 @@ pub(super) fn is_outdated<V: StateView>(
 
 /// Rejects publishing `request` over a temporary change that came after its submission, until that change has ended.
 /// The activation of a standby change is exempt.
-pub(crate) fn check_replaces_nothing_unseen<V: StateView>(
+pub(super) fn check_replaces_nothing_unseen<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
 ) -> ApplyResult<(), V> {

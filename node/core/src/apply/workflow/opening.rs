@@ -21,9 +21,9 @@ use crate::apply::context::{
 use crate::apply::inheritance::compute_effect;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
-use crate::apply::unsettled::{check_request_keeps_activations, search};
+use crate::apply::unsettled::search;
 use crate::apply::validation::rules_for_key;
-use crate::apply::write_rules::{KeyWrite, Stage, Write, WriteKind};
+use crate::apply::workflow::write_rules::{KeyWrite, Stage, Write, WriteKind};
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
@@ -171,7 +171,7 @@ pub(crate) fn open_request<V: StateView>(
     let are_authors_exempt = request.record_and_check_authors(earlier.as_ref(), lineage, cluster);
     let restored = restored.filter(|_| request.co_authors(&cluster.identity).next().is_none());
     let may_skip_review = restored.is_some() || request.may_skip_review(are_authors_exempt, effect.as_ref(), cluster);
-    if may_skip_review && !context.has_inactive_key(&request)? && !displaces_activation(context, &request, lineage)? {
+    if may_skip_review && !context.has_inactive_key(&request)? && !displaces_activation(context, &request, &write)? {
         if let Some(version) = restored {
             request.requirements.restored_approvals = Some(version.approvers.len());
             // The requester is a publisher, and has asked for it now.
@@ -224,12 +224,14 @@ fn find_instant_rollback<V: StateView>(
 fn displaces_activation<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
-    lineage: &Lineage,
+    write: &Write<'_>,
 ) -> ApplyResult<bool, V> {
     if request.is_standby() || request.terms.publish_at.is_some_and(|due| due > context.time) {
         return Ok(false);
     }
-    match check_request_keeps_activations(context, request, lineage) {
+    let keys = request.effective_values();
+    let replaces_none = write.check_replaces_no_standby(context, &keys);
+    match replaces_none.and_then(|()| write.check_overrides_no_standby(context, &keys)) {
         Ok(()) => Ok(false),
         Err(ApplyError::Rejected(_)) => Ok(true),
         Err(fault @ ApplyError::Storage(_)) => Err(fault),

@@ -12,7 +12,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
 use crate::apply::unsettled::check_request_reveals_settled_values;
 use crate::apply::validation::{check_governance_verdict, live_version_of_request, rules_for_key};
-use crate::apply::write_rules::{Stage, Write, WriteKind};
+use crate::apply::workflow::write_rules::{Stage, Write, WriteKind};
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::Feature;
 use crate::effect::Effect;

@@ -19,7 +19,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::refusal::{Refusal, describe_unsettled};
 use crate::apply::unsettled::search;
 use crate::apply::validation::{live_version_of_request, rules_for_key};
-use crate::apply::write_rules::{Stage, Write, WriteKind};
+use crate::apply::workflow::write_rules::{Stage, Write, WriteKind};
 use crate::stored_text::{self, StoredText};
 
 use crate::audit::{AuditAction, AuditChange};

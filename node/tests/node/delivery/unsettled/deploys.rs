@@ -14,7 +14,7 @@ use confman_launcher::processes::workspace_binary;
 use confman_node::time::now;
 use serde_json::{Value, json};
 
-use super::site::{REGION, Site, auto_undo};
+use super::site::{PARENT, REGION, Site, auto_undo};
 use crate::delivery::rollouts::parse;
 use crate::inheritance::tree::{merged, users};
 use crate::observability::audit::assert_verify;
@@ -217,6 +217,23 @@ async fn deploy_waits_for_a_kill_switch_and_then_disarms_it() {
     assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
     let refusal = site.try_activate(&standby).await.expect_err("it rests on the old file");
     assert!(refusal.to_string().contains("submit it again"), "{refusal}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failed_change_does_not_decide_whether_a_deploy_overrides_a_kill_switch() {
+    let site = accepting(json!({}), true).await;
+    site.publish_and_abort(REGION, json!({"web¦a": null, "web¦b": "bad"}))
+        .await;
+    let standby = site.standby(PARENT, json!({"web¦a": "off", "web¦b": "off"})).await;
+    site.activate(&standby).await;
+
+    let new_override = publish(&site, &deploy(&site, 1, &[("b", None, "new")])).await;
+    assert!(
+        matches!(new_override, DeployVerdict::Waiting { .. }),
+        "{new_override:?}"
+    );
+    let old_override = publish(&site, &deploy(&site, 2, &[("a", Some("old"), "new")])).await;
+    assert_eq!(old_override, DeployVerdict::Accepted);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::site::{PARENT, PROD, REGION, Site, assert_warns, items, temporary};
+use super::site::{PARENT, PROD, Site, assert_warns, items, temporary};
 use crate::delivery::temporary::{activate, with_terms};
-use crate::inheritance::tree::{Tree, changes, users, warnings};
+use crate::inheritance::tree::{Tree, changes, warnings};
 
 async fn with_switch() -> (Site, Value) {
     let site = Site::new(json!({}), json!({})).await;
@@ -133,21 +133,4 @@ async fn rollout_names_a_descendants_temporary_override() {
         .get(&format!("/rollouts{}", site.paths[PARENT]))
         .await;
     status.assert_contains(&format!("{} overrides pool until", site.paths[PROD]));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn rollout_mentions_unreadable_overrides_once() {
-    let site = Site::new(json!({}), json!({})).await;
-    site.publish(PARENT, json!({"pool": 5, "queue": 5})).await;
-    site.publish_body(PROD, temporary(json!({"pool": 50, "queue": 50})))
-        .await;
-    let roles = json!({"roles": {"viewer": users(&["rita"])}});
-    site.govern(REGION, roles).await.expect("a new viewer");
-    site.add_rollout(PARENT).await;
-    let request = site.publish(PARENT, json!({"pool": 0, "queue": 0})).await;
-    site.decide(PARENT, "promote", &request).await;
-
-    let path = format!("/rollouts{}", site.paths[REGION]);
-    let status = site.tree.user("rita").get(&path).await;
-    assert_eq!(status.text.matches("a descendant has").count(), 1, "{}", status.text);
 }

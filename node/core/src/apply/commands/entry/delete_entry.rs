@@ -7,7 +7,7 @@ use crate::apply::context::{ApplyResult, Context, authorize, live_digest};
 use crate::apply::inheritance::effect_of_write;
 use crate::apply::validation::rules_for_key;
 use crate::apply::workflow::publish::{Lifetime, NewVersion};
-use crate::apply::write_rules::{Stage, Write, WriteKind};
+use crate::apply::workflow::write_rules::{Stage, Write, WriteKind};
 use crate::effect::Edit;
 use crate::outcome::Rejection;
 use crate::proposal::DeleteEntry;

@@ -13,9 +13,10 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
 use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::unsettled::{check_overrides_no_activation, check_reveals_settled_values};
 use crate::apply::validation::rules_for_key;
 use crate::apply::workflow::publish::{Lifetime, NewVersion, publish_version};
-use crate::apply::write_rules::{Stage, Write, WriteKind};
+use crate::apply::workflow::write_rules::{Stage, Write, WriteKind};
 use crate::audit::{AuditAction, AuditChange};
 use crate::deploy::{DeployBase, DeployRecord, DeployScopes, refuse_secret, withheld_from_config_maps};
 use crate::effect::{Edit, Effect};
@@ -50,11 +51,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishDep
     let index = context.position.index;
     let record = DeployRecord { namespace, index };
     if !command.changes.is_empty() {
-        let write = Write::new(WriteKind::Deploy, namespace, &lineage, command.verdict.as_ref());
-        if check_bases(context, &write, command)? {
+        if check_bases(context, &lineage, command)? {
             journal.put_all(record.trial_row());
         }
-        let effect = check_rules(context, &write, command)?;
+        let effect = check_rules(context, &lineage, command)?;
         write_versions(context, &mut journal, &lineage, command)?;
         journal.index_for_descendants(effect.as_ref());
     }
@@ -82,10 +82,9 @@ fn check_scope(lineage: &Lineage, command: &PublishDeploy) -> Result<(), Rejecti
 /// Returns whether the deploy is a trial.
 fn check_bases<V: StateView>(
     context: &Context<'_, V>,
-    write: &Write<'_>,
+    lineage: &Lineage,
     command: &PublishDeploy,
 ) -> ApplyResult<bool, V> {
-    let lineage = write.lineage();
     let withheld = withheld_from_config_maps(lineage);
     let mut is_trial = false;
     for (key, change) in &command.changes {
@@ -107,7 +106,11 @@ fn check_bases<V: StateView>(
         if let Some(obstacle) = base.find_obstacle(key, change.before) {
             Err(obstacle)?;
         }
-        write.check(context, Stage::Start, &[(key, change.value.as_ref())])?;
+        check_reveals_settled_values(context, lineage, &Edit::single_value(key, change.value.as_ref()))?;
+        // The base ignores a failed change, which may still be the live version.
+        if base.value.is_none() && change.value.is_some() {
+            check_overrides_no_activation(context, lineage, key)?;
+        }
     }
     Ok(is_trial)
 }
@@ -115,18 +118,15 @@ fn check_bases<V: StateView>(
 /// Returns the effect of the deploy.
 fn check_rules<V: StateView>(
     context: &Context<'_, V>,
-    write: &Write<'_>,
+    lineage: &Lineage,
     command: &PublishDeploy,
 ) -> ApplyResult<Option<Effect>, V> {
     let keys: Vec<_> = command.values().collect();
+    let write = Write::new(WriteKind::Deploy, &command.namespace, lineage, command.verdict.as_ref());
+    write.check(context, Stage::Start, &keys)?;
     write.check(context, Stage::Values, &keys)?;
 
-    let effect = effect_of_write(
-        context,
-        write.lineage(),
-        &Edit::Values(keys.clone()),
-        command.verdict.as_ref(),
-    )?;
+    let effect = effect_of_write(context, lineage, &Edit::Values(keys.clone()), command.verdict.as_ref())?;
     // Only the verdict for a single key names its live version.
     let live_version = keys
         .first()

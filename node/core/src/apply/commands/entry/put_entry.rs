@@ -8,7 +8,7 @@ use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::rules_for_key;
 use crate::apply::workflow::publish::{Lifetime, NewVersion, publish_version};
-use crate::apply::write_rules::{Stage, Write, WriteKind};
+use crate::apply::workflow::write_rules::{Stage, Write, WriteKind};
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
 use crate::effect::Edit;

@@ -11,7 +11,7 @@ use crate::apply::inheritance::effect_of_edit;
 use crate::apply::validation::rules_for_key;
 use crate::apply::workflow::opening::{Submission, load_rollback_target, open_request};
 use crate::apply::workflow::publish::{Lifetime, NewVersion};
-use crate::apply::write_rules::{Stage, Write, WriteKind};
+use crate::apply::workflow::write_rules::{Stage, Write, WriteKind};
 use crate::audit::AuditAction;
 use crate::effect::{Edit, instant_rollback};
 use crate::proposal::RollBackEntry;

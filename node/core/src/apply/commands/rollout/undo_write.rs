@@ -12,7 +12,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::publish::{NewVersion, publish_version};
 use crate::apply::workflow::restoration::{Restoration, plan_restorations};
 use crate::apply::workflow::undo::{allows_late_undo, check_unchanged_since, undo_unavailable};
-use crate::apply::write_rules::{Stage, Write, WriteKind};
+use crate::apply::workflow::write_rules::{Stage, Write, WriteKind};
 use crate::audit::AuditAction;
 use crate::deploy::{DeployProgress, DeployRecord, written_together};
 use crate::effect::Edit;

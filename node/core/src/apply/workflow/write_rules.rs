@@ -6,21 +6,21 @@ mod table;
 
 pub(crate) use self::table::Stage;
 use self::table::{Rule, rules_at};
-use super::caller::Caller;
-use super::context::{ApplyResult, Context, Lineage, check_key_is_not_namespace};
-use super::folders::{check_folder_owners, check_restored_keys};
-use super::inheritance::{check_needs_no_approval, check_not_frozen};
-use super::unsettled::{
+use super::composition::check_replaces_nothing_unseen;
+use super::publish::check_not_final;
+use super::spec::check_key_count;
+use super::terms::{check_terms, reject_hold, with_defaults};
+use crate::apply::caller::Caller;
+use crate::apply::context::{ApplyResult, Context, Lineage, check_key_is_not_namespace};
+use crate::apply::folders::{check_folder_owners, check_restored_keys};
+use crate::apply::inheritance::{check_needs_no_approval, check_not_frozen};
+use crate::apply::unsettled::{
     check_overrides_no_activation, check_replaces_no_activation, check_reveals_settled_values,
     check_urgent_carries_no_new_failure,
 };
-use super::validation::{
+use crate::apply::validation::{
     ValidationTarget, check_protected, check_verdict_is_current, check_violations, check_warnings, rules_for_key,
 };
-use super::workflow::composition::check_replaces_nothing_unseen;
-use super::workflow::publish::check_not_final;
-use super::workflow::spec::check_key_count;
-use super::workflow::terms::{check_terms, reject_hold, with_defaults};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, Effect};
 use crate::entry::Version;
@@ -151,11 +151,8 @@ impl<'a> Write<'a> {
 
             Rule::RevealsSettled => check_reveals_settled_values(context, lineage, &Edit::Values(keys.to_vec())),
             Rule::KeepsStandby | Rule::InheritsStandby if self.may_displace_standby() => Ok(()),
-            Rule::KeepsStandby => keys
-                .iter()
-                .try_for_each(|(key, _)| check_replaces_no_activation(context, namespace, key)),
-            Rule::InheritsStandby => new_values(keys)
-                .try_for_each(|(key, _)| check_overrides_no_activation(context, lineage, namespace, key)),
+            Rule::KeepsStandby => self.check_replaces_no_standby(context, keys),
+            Rule::InheritsStandby => self.check_overrides_no_standby(context, keys),
             Rule::KeepsUnseen => self
                 .published_request()
                 .map_or(Ok(()), |request| check_replaces_nothing_unseen(context, request)),
@@ -261,6 +258,43 @@ impl<'a> Write<'a> {
             undone.position.index,
             undone.published_at,
         )
+    }
+
+    pub(super) fn check_replaces_no_standby<V: StateView>(
+        &self,
+        context: &Context<'_, V>,
+        keys: &[KeyWrite<'_>],
+    ) -> ApplyResult<(), V> {
+        let namespace = self.target.namespace;
+        for (key, _) in keys {
+            let last = match self.live_version(context, key)? {
+                0 => context.last_version(namespace, key)?,
+                live => live,
+            };
+            check_replaces_no_activation(context, namespace, key, last)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_overrides_no_standby<V: StateView>(
+        &self,
+        context: &Context<'_, V>,
+        keys: &[KeyWrite<'_>],
+    ) -> ApplyResult<(), V> {
+        for (key, _) in new_values(keys) {
+            if self.live_version(context, key)? == 0 {
+                check_overrides_no_activation(context, self.target.lineage, key)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A direct write has one key, and has looked up its live version for [`Self::with_effect`].
+    fn live_version<V: StateView>(&self, context: &Context<'_, V>, key: &ConfigKey) -> ApplyResult<u64, V> {
+        if self.direct_caller().is_some() {
+            return Ok(self.target.live_version);
+        }
+        context.live_version(self.target.namespace, key)
     }
 
     /// Only a reviewed request or another activation may take the place of an active standby change.

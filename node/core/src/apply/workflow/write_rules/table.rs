@@ -95,9 +95,9 @@ const fn row(rule: Rule) -> [When; 8] {
         Freezes         => [No,        Own,       End(1),    End(1),    End(1),    Effect(6), No,         No],
         FolderOwners    => [Effect(1), Values(6), End(2),    End(2),    End(2),    Effect(5), No,         No],
         SameFolderOwner => [No,        No,        No,        No,        No,        No,        Own,        Values(3)],
-        RevealsSettled  => [End(1),    Values(1), End(3),    End(3),    End(3),    Start(1),  Own,        No],
+        RevealsSettled  => [End(1),    Values(1), End(3),    End(3),    End(3),    Own,       Own,        No],
         KeepsStandby    => [Own,       Values(2), End(5),    End(4),    End(5),    Own,       No,         No],
-        InheritsStandby => [Own,       Values(3), End(4),    No,        End(4),    Start(2),  No,         No],
+        InheritsStandby => [Own,       Values(3), End(4),    No,        End(4),    Own,       No,         No],
         KeepsUnseen     => [No,        Values(4), No,        No,        No,        No,        No,         No],
         NoNewFailure    => [No,        Values(5), No,        No,        No,        No,        No,         No],
     }
@@ -172,6 +172,10 @@ mod tests {
         }
     }
 
+    fn is_early(when: When) -> bool {
+        matches!(when, When::Start(_) | When::Values(_))
+    }
+
     #[test]
     fn no_two_rules_of_a_write_share_a_position() {
         for column in 0..8 {
@@ -187,6 +191,14 @@ mod tests {
         }
     }
 
+    #[test]
+    fn direct_writes_know_their_live_version_before_the_standby_rules() {
+        for rule in [Rule::KeepsStandby, Rule::InheritsStandby] {
+            let [_, _, put, delete, rollback, ..] = row(rule);
+            assert!(![put, delete, rollback].into_iter().any(is_early), "{rule:?}");
+        }
+    }
+
     /// Without an effect, these would pass silently.
     #[test]
     fn rules_that_read_the_effect_wait_for_it() {
@@ -196,8 +208,7 @@ mod tests {
             Rule::Encryption,
             Rule::Freezes,
         ] {
-            let is_early = |when: &When| matches!(when, When::Start(_) | When::Values(_));
-            assert!(!row(rule).iter().any(is_early), "{rule:?}");
+            assert!(!row(rule).into_iter().any(is_early), "{rule:?}");
         }
     }
 }
