@@ -1,5 +1,9 @@
 //! Admission for `ConfigSet`: stamps each edit as the `PublishRequest` that it will become, and lets only the request
 //! for the latest edit proceed.
+//!
+//! An edit is one change of the set's spec. Its stamp in `spec.edit` names the author, and covers the values and the
+//! keys to prune (`deletes`). The operator later creates the request from it. To renew an edit is to stamp it again in
+//! its author's name with other `deletes`, as when a pruned key turns out to have moved to another set.
 
 use confman_api::config_set::{NewEdit, WriteKind, keys_to_prune, request_name};
 use confman_api::ids::{ClusterId, ConfigKey, Timestamp};
@@ -50,10 +54,12 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
         request.warnings.lock().extend(warnings);
     }
     let edit = match (kind, stored) {
+        // `find_write_kind` sees no new edit in a renewal, which changes only `spec.edit`.
         (WriteKind::Unchanged, Some(stored)) if is_renewal(&stored, &new) => {
             Some(renew_edit(admission, request, &stored, &new).await?)
         }
         (WriteKind::Unchanged, stored) => stored.and_then(|stored| stored.spec.edit),
+        // The set lists nothing and does not prune, so there is nothing to request.
         (WriteKind::Empty, _) => None,
         (WriteKind::Edit(edit), _) => Some(stamp_edit(admission, request, &new, edit).await?),
     };
@@ -64,6 +70,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     })
 }
 
+/// Checks a new edit as the request that it will become, and stamps it in the caller's name.
 async fn stamp_edit(
     admission: &Admission,
     request: &AdmissionRequest<'_>,
@@ -85,6 +92,7 @@ async fn stamp_edit(
         time: signer::now(),
     };
     Ok(ConfigSetEdit {
+        // Only an edit that has this counter can be renewed, and only one that prunes needs that.
         renewals: set.spec.prune.then_some(0),
         ..attach_stamp(admission, request, set, edit, author)?
     })
@@ -113,6 +121,7 @@ async fn renew_edit(
     new: &ConfigSet,
 ) -> Result<ConfigSetEdit, Denial> {
     let (user, namespace, target) = (&request.user_info, &request.namespace, &stored.spec.namespace_ref.name);
+    // The operator is recognized by the RBAC verb `manage` on the `ConfigNamespace`.
     let may_manage = admission
         .lookup
         .is_authorized(user, "manage", "confignamespaces", namespace, target);
@@ -125,6 +134,7 @@ async fn renew_edit(
     let (Some(edit), Some(wanted)) = (config_set::stamped_edit(stored), &new.spec.edit) else {
         return Err(Denial::invalid("spec.edit: it is not the stamp of these values"));
     };
+    // `is_renewal` has shown that `wanted` has the stored stamp. Its MAC proves the author that the new stamp repeats.
     let name = request_name(&request.name, &wanted.requested_by.nonce);
     let stamp = translate::requester_stamp(&wanted.requested_by, namespace, &name)?;
     let stamp = admission.signer.verify_mac(stamp)?;
@@ -132,6 +142,8 @@ async fn renew_edit(
         return Err(Denial::invalid("spec.edit: its stamp has expired"));
     }
 
+    // A recent edit may get any deletions, since the rest of its commit may still be arriving. An older one may only
+    // lose some. `None` means that it cannot be renewed, as after too many renewals.
     let is_allowed = match config_set::renewal_scope(&stored.spec, signer::now()) {
         Some(RenewalScope::AnyKeys) => true,
         Some(RenewalScope::StampedKeys) => wanted.deletes.iter().all(|key| edit.deletes.contains(key)),

@@ -1,5 +1,11 @@
 //! Keeps the marks that onboarding adds to workloads and Kubernetes namespaces, when a deployer that does not know them
 //! replaces the object. A restored mark has no field manager, so no deployer sees it as drift.
+//!
+//! The marks of a workload are its annotations `confman.io/rollout`, which names the `ConfigNamespace` (the owner) that
+//! may restart it, and `confman.io/reload`. That of a Kubernetes namespace is the label `confman.io/canary`. For
+//! example, `kubectl replace` with a manifest that lacks them would otherwise take a Deployment out of its rollout. A
+//! mark is restored only while a `ConfigNamespace` still needs it, and never if it is removed on purpose
+//! (`is_deliberate`). `stored` is the object before the write, and `attempted` is what the writer has sent.
 
 use std::collections::BTreeMap;
 
@@ -46,6 +52,8 @@ pub(super) async fn on_workload_create(
     Ok(marks.map_or_else(Mutation::default, |marks| restore(request, &attempted, marks)))
 }
 
+/// Returns the marks of `workload` from the status of `owner`, if they name that owner and its spec still lists the
+/// workload.
 fn remembered_marks<'a>(owner: &'a ConfigNamespace, workload: &WorkloadRef) -> Option<&'a Marks> {
     let mut statuses = owner.status.as_ref()?.watch_progress.as_ref()?.workloads.iter();
     let status = statuses.find(|status| status.reference() == *workload)?;
@@ -53,6 +61,8 @@ fn remembered_marks<'a>(owner: &'a ConfigNamespace, workload: &WorkloadRef) -> O
     (had_opted_in && lists(owner, workload)).then_some(&status.marks)
 }
 
+/// Keeps the marks of a workload, and warns if `kubectl rollout undo` takes back only a restart. That warning takes
+/// precedence.
 pub(super) async fn on_workload_update(
     lookup: &ApiServerLookup,
     request: &AdmissionRequest<'_>,
@@ -69,6 +79,8 @@ pub(super) async fn on_workload_update(
     })
 }
 
+/// Restores the marks and the restart annotation that an update drops, if a stage of the owner still lists the
+/// workload.
 async fn keep_workload_marks(
     lookup: &ApiServerLookup,
     request: &AdmissionRequest<'_>,
@@ -80,6 +92,7 @@ async fn keep_workload_marks(
         return Ok(Mutation::default());
     };
     let mut marks = stored.annotations().clone();
+    // Let go of the annotations that the update removes on purpose.
     marks.retain(|name, _| {
         attempted.annotations().contains_key(name) || !is_deliberate(request, &stored, "f:annotations", name)
     });
@@ -87,6 +100,7 @@ async fn keep_workload_marks(
     mutation
         .patch
         .extend(keep_restart_annotation(request, &stored, &attempted));
+    // Most updates drop nothing, and so need no call to the API server.
     if mutation.patch.is_empty() {
         return Ok(mutation);
     }
@@ -127,7 +141,8 @@ fn restore(request: &AdmissionRequest<'_>, attempted: &DynamicObject, marks: &Ma
     }
 }
 
-/// Losing this annotation would restart the pods.
+/// Keeps the pod template annotation with which the operator has last restarted the workload, unless it is removed by
+/// hand. Losing it would change the template, and restart the pods.
 fn keep_restart_annotation(
     request: &AdmissionRequest<'_>,
     stored: &DynamicObject,
@@ -145,7 +160,7 @@ fn keep_restart_annotation(
     replaced.is_none().then(|| PatchOp::set(PATH, json!(annotations)))
 }
 
-/// Reads only the spec, which the operator cannot write.
+/// Whether a rollout stage of `owner` lists `workload`. Reads only the spec, which the operator cannot write.
 fn lists(owner: &ConfigNamespace, workload: &WorkloadRef) -> bool {
     let mut stages = owner.spec.rollout.iter().flat_map(|rollout| &rollout.stages);
     let of_projections = owner.spec.projections.iter().flat_map(|projection| &projection.rollout);
@@ -154,6 +169,8 @@ fn lists(owner: &ConfigNamespace, workload: &WorkloadRef) -> bool {
         || projection_stages.any(|stage| stage.workloads.contains(workload))
 }
 
+/// Restores the canary label of a Kubernetes namespace, while one of its `ConfigNamespace`s has a stage that restarts
+/// pods.
 pub(super) async fn on_namespace_update(
     lookup: &ApiServerLookup,
     request: &AdmissionRequest<'_>,

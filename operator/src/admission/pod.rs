@@ -23,9 +23,14 @@ use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_
 use super::state::Admission;
 use crate::names::is_valid_object_name;
 
+/// Returns the patch that replaces the names of `ConfigMap`s in a new pod with those of their copies.
+///
+/// Deploys come first, and a reference that gets a deploy's copy is not available for a canary's. A pod takes at most
+/// one offer. If this fails, the pod is admitted unchanged.
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> Result<Mutation, Denial> {
     let pod: DynamicObject = parse(require_object(request.object)?)?;
     let mut references = pod_template::config_maps(&pod.data);
+    // A dry run must neither write a copy nor take the place of a canary.
     if request.dry_run || references.is_empty() {
         return Ok(Mutation::default());
     }
@@ -38,6 +43,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     let found = Box::pin(reading).await.map_err(to_denial)?;
 
     let mut deploy_patch = Vec::new();
+    // `provide_copy` writes the copy if this pod's template is new with a pending deploy, and returns its name.
     for name in found.deployable {
         match Box::pin(provide_copy(
             &admission.lookup.client,
@@ -56,6 +62,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
         }
     }
 
+    // Each is the `status.watchProgress` of a `ConfigNamespace` that concerns this pod.
     for progress in &found.rollouts {
         for workload in &progress.workloads {
             let Some((offer, values)) = find_offer(workload, &pod, Timestamp::now()) else {
@@ -63,6 +70,8 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
             };
             let mut patch = redirect(&pod, &references, offer, values);
             let subject = format!("{} {}", request.namespace, workload.reference());
+            // `take` uses up one place of the offer, so call it only for a pod that would get a copy. It returns false
+            // if no place is left.
             if !patch.is_empty()
                 && claims::take(&admission.lookup, &subject, offer)
                     .await
@@ -98,6 +107,9 @@ pub(crate) fn find_offer<'a>(
     (is_open && is_named && owns(&reference, &pod.metadata)).then_some((offer, restart.canary_values.as_deref()?))
 }
 
+/// Points the references that `offer` covers at the canary's copies, and annotates the pod with `values`, the ID of
+/// their content.
+///
 /// The names of the copies are derived here, so that a status cannot point a pod at any other object.
 fn redirect(pod: &DynamicObject, references: &[Reference], offer: &CanaryOffer, values: &str) -> Vec<PatchOp> {
     let mut patch = Vec::new();

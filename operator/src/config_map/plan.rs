@@ -1,4 +1,13 @@
 //! Decides what to write to a `ConfigMap`: the published values, the state of its deploys, or a deploy's copy.
+//!
+//! `owner` is the `ConfigNamespace`, and `files` are its published values as the nodes render them. `Standing` sums up
+//! what the `ConfigMap`'s labels and annotations and the owner's status say: whose it is, how far its adoption has
+//! come, and whether it is paused. A deploy is an edit of an adopted `ConfigMap` by a tool such as Helm. While it is
+//! pending, only a copy of that (`shared`) `ConfigMap` has it.
+//!
+//! The operator annotates a projection with the digest of the content that it has written, with the log index
+//! (revision) of those values, and with the cluster and path that they are from. `hold.rs` calls a `ConfigMap` foreign
+//! if those are not of the present cluster's history, as after a restore.
 
 use std::collections::BTreeMap;
 
@@ -88,12 +97,14 @@ pub(crate) fn plan_copy(shared: &ConfigMap, name: &str, existing: Option<ConfigM
                 deploys.fill_with(&pending, &mut copy);
             }
         }
-        // The copy may have a deploy that only the annotation knows. A later edit replaces that.
+        // The deploys are unreadable, so the copy may have a pending one that cannot be rebuilt, and stays as it is.
+        // Once `shared` is edited, that edit replaces the deploy, and the copy follows.
         Err(_) if !is_edited(shared) => return ConfigMapWrite::UpToDate,
         Err(_) => {}
     }
     if let Some(mut existing) = existing {
-        // With its digest, a recreated `ConfigNamespace` would report this write as an edit by hand.
+        // Remove the copy's digest annotation. With it, a recreated `ConfigNamespace` would report this write as an
+        // edit by hand.
         let digest = existing.annotations_mut().remove(PROJECTION_DIGEST_ANNOTATION);
         if digest.is_none() && adoption::entries(&existing) == adoption::entries(&copy) {
             return ConfigMapWrite::UpToDate;
@@ -139,7 +150,8 @@ pub(crate) fn plan_write(
 
     check_claim(name, &standing.claim)?;
     match check_not_held_or_paused(owner, existing, &standing, files) {
-        // The hold ends, and the paused content stays.
+        // It is paused and foreign, but no longer held, since the nodes render the content that it has or last got.
+        // Record the present history, which ends the hold, and leave the paused content alone.
         Err(cause) if cause.reason == Reason::Paused && hold::is_foreign_to(owner, &existing.metadata, files) => {
             let mut resumed = existing.clone();
             hold::record_origin(&mut resumed, owner, files);
@@ -149,12 +161,15 @@ pub(crate) fn plan_write(
         result => result?,
     }
 
+    // An adoption must not change the content, so it waits until exactly that content is published.
     if standing.adoption == Adoption::Awaited {
         adopted::check_adoptable(existing, &desired)?;
     }
+    // Admission has missed a deploy. Writing now would revert it, so the deploy controller must merge it first.
     if standing.has_unmerged_deploy() {
         return Ok(ConfigMapWrite::UpToDate);
     }
+    // Keep its owner references and field managers, and bring the annotation of its deploys up to date.
     if standing.adoption != Adoption::None {
         adopted::complete(&mut desired, existing, files)?;
     }
@@ -174,6 +189,7 @@ pub(crate) fn plan_write(
     }
 
     let digest = |map: &ConfigMap| map.annotations().get(PROJECTION_DIGEST_ANNOTATION).cloned();
+    // The same digest means that the published values have not changed, so someone has edited the content.
     let reverts_edit = !has_same_files && digest(&desired) == digest(existing);
     desired.annotations_mut().extend([revision]);
 
@@ -234,6 +250,7 @@ fn fill_with_files(
     });
     let unreadable = |error| Reason::NodeRefused.with(format!("a file of the projection cannot be read: {error}"));
     let binary_data: BTreeMap<_, _> = decoded.collect::<Result<_, _>>().map_err(unreadable)?;
+    // Without `managedFields` in a write, the API server keeps the stored ones.
     map.metadata.managed_fields = None;
     map.metadata.namespace = owner.namespace();
     let is_adopted = standing.adoption != Adoption::None;
@@ -246,6 +263,8 @@ fn fill_with_files(
         (PROJECTION_DIGEST_ANNOTATION.to_owned(), content_digest(files)),
     ]);
     hold::record_origin(map, owner, files);
+    // The owner reference makes Kubernetes delete it with the `ConfigNamespace`. An adopted one is the team's, and
+    // stays.
     let is_owned = owner.spec.deletion_policy == Some(DeletionPolicy::Delete) && !is_adopted;
     map.metadata.owner_references = owner.owner_ref(&()).filter(|_| is_owned).map(|owner| vec![owner]);
     map.data = Some(files.data.clone()).filter(|data| !data.is_empty());
@@ -254,6 +273,7 @@ fn fill_with_files(
     Ok(())
 }
 
+/// Fails unless `claim` says that the `ConfigMap` is this owner's to write.
 fn check_claim(name: &str, claim: &Claim) -> Result<(), Cause> {
     let name_taken = |message: String| Err(Reason::NameTaken.with(message));
     match claim {

@@ -1,4 +1,9 @@
 //! Brings the `ConfigMap` of a projection without a rollout up to date, reading it only if the cache cannot be used.
+//!
+//! There are two caches. `synced` has the metadata of each `ConfigMap` as it was last read or written, and its lock
+//! keeps older values from overwriting newer ones. The active projections are those without a rollout that the last
+//! reconcile found to be in effect. With both, `refresh_projections` delivers a publish with one write, and without
+//! waiting for a reconcile.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -37,6 +42,7 @@ pub(crate) async fn refresh_projections(object: &ConfigNamespace, context: &Cont
     let Some(connected) = connected.ok().filter(|it| it.cluster_id == active.cluster_id) else {
         return Ok(());
     };
+    // The spec may have been refused, so use the deletion policy that the last reconcile has used.
     let mut owner = current;
     if owner.spec.deletion_policy != active.deletion_policy {
         Arc::make_mut(&mut owner).spec.deletion_policy = active.deletion_policy;
@@ -80,6 +86,10 @@ fn active_projections(
 }
 
 /// Makes the `ConfigMap` of `projection` have `files`. Returns the cause if `owner` may not write it.
+///
+/// With a cached entry, it writes new files without a read, and skips unchanged ones. It reads the `ConfigMap` if the
+/// entry is missing or old, if the deletion policy has changed, if the write finds the entry stale, or if the
+/// `ConfigMap` may be held (`is_foreign_to`), which depends on its content.
 pub(crate) async fn sync_config_map(
     owner: &ConfigNamespace,
     projection: &Spec,
@@ -95,6 +105,8 @@ pub(crate) async fn sync_config_map(
     {
         let annotations = cached.metadata.annotations.as_ref();
         if annotations.and_then(|all| all.get(PROJECTION_DIGEST_ANNOTATION)) != Some(&content_digest(files)) {
+            // The write replaces all content, so the metadata is enough. Its resource version makes the write fail if
+            // the `ConfigMap` has changed since.
             let existing = ConfigMap {
                 metadata: cached.metadata,
                 ..ConfigMap::default()
@@ -116,12 +128,14 @@ pub(crate) async fn sync_config_map(
         files,
         is_new: !was_written(owner, name),
     };
+    // Do not create it before its first values are published, so that pods wait instead of starting without them.
     if existing.is_none()
         && let Some(cause) = first_values.find_awaited(client, context).await?
     {
         return Ok(Some(cause));
     }
 
+    // An adopted `ConfigMap` may have deploys that the nodes lack so far. Merge them in, so that they are not reverted.
     match with_unrecorded_deploys(files.clone(), existing.as_ref()) {
         Ok(files) => write_and_cache(owner, name, &files, existing, synced, context).await,
         Err(cause) => Ok(Some(cause)),

@@ -1,5 +1,10 @@
 //! The `ConfigSet` controller. It creates one `PublishRequest` for each edit, withdraws the requests of earlier edits,
 //! and reports in the status whether the live values equal the spec. It never republishes on drift.
+//!
+//! An edit is one change of the set's spec, which admission stamps in `spec.edit`. `EditState` in `model.rs` says how
+//! far the latest one has come. Sets depend on each other: siblings, the sets of one `ConfigNamespace`, can take keys
+//! over from each other, and an edit that prunes a key waits for the sets above or below that have yet to publish it
+//! (its suppliers).
 
 mod execute;
 mod model;
@@ -80,6 +85,9 @@ pub async fn run(
     };
 
     let (sets, backoffs) = (controller.store(), context.backoffs.clone());
+    // A change of a `ConfigNamespace` triggers only those of its sets whose status it can change: those whose delivery
+    // is unfinished, all if pods are crash-looping, those that were published to another path, and those in backoff,
+    // which may be waiting for it.
     let namespace_dependents = move |namespace: &ConfigNamespace| {
         let is_crash_looping = delivery::crash_looping_revisions(namespace).is_some();
         watches::object_refs(&sets.state_filter(|set| {
@@ -132,14 +140,21 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     if context.stores().namespaces.wait_until_ready().await.is_err() {
         return Ok(None);
     }
+    // Read the progress of the rollouts before the live values. Newer progress could be that of an undo, and make the
+    // set look successful.
     let reach = delivery::Reach::of(summary, context.stores());
     let Some((observed, client)) = Box::pin(observe::observe(summary, context)).await? else {
+        // The set is deleted or terminating.
         return Ok(Some(RESYNC_INTERVAL));
     };
+    // An unchanged set stays `Ready` while its cluster is down. If `waits_for` is true, the set is reconciled when the
+    // cluster is back, and needs no retry.
     if observed.is_at_rest_in_outage() && observed.cluster.iter().any(|cluster| context.waits_for(cluster)) {
         return Ok(Some(RESYNC_INTERVAL));
     }
 
+    // The first plan may ask for a renewal, which has admission stamp the edit again with other keys to prune. If
+    // admission refuses, plan again without that option.
     let mut plan = plan::plan(&observed, true);
     if let EditState::NeedsRenewal(deletes) = &plan.edit_state {
         if execute::renew(&observed.set, deletes, context).await? {
@@ -149,6 +164,8 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
         plan = plan::plan(&observed, false);
     }
 
+    // `late_keys` are those of requests that were published before they could be withdrawn. `managed_keys` are all keys
+    // that the set may prune later. The nodes keep a record of them, which outlives the object.
     let late_keys = execute::execute(&plan, &observed, client.as_ref(), context).await?;
     let managed_keys = plan.ownership.keys_after(&observed, &plan.edit_state, late_keys);
     let command = plan.ownership.to_command(&observed, &managed_keys);
@@ -159,6 +176,8 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     let old = observed.set.status.as_ref();
     let mut new = status::compute_status(&observed, &plan, &managed_keys, &conditions::now());
     let current = observed.current_request.as_ref();
+    // The present cluster could not be asked, or lacks the edit. `earlier_cluster_id` is set if the edit was made for a
+    // cluster that has since been restored or recreated.
     let is_unconfirmed = matches!(plan.edit_state, EditState::Wait(_) | EditState::Lost(_));
     if is_unconfirmed && observed.earlier_cluster_id().is_some() {
         // What an earlier cluster has delivered says nothing about this one.
@@ -166,6 +185,7 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     } else {
         delivery::add_to_set_status(&mut new, &observed.set, current, client.as_ref(), context).await?;
     }
+    // `poll` is set while a rollout keeps `Succeeded` from being true, since no event of a descendant triggers a set.
     let poll = delivery::add_succeeded(&mut new, old, reach.as_ref(), client.as_ref()).await;
     new.summary = conditions::summarise(&new.conditions);
     let api = context.namespaced_api::<ConfigSetSummary>(&summary.namespace().unwrap_or_default());
@@ -177,9 +197,11 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     if let EditState::AwaitsCommit(rest) = plan.edit_state {
         return Ok(Some(rest));
     }
-    // The advice depends on the held `ConfigMap`s, and a set in backoff follows the changes of its `ConfigNamespace`.
+    // The advice for a drifted set changes once its namespace has no held `ConfigMap`s. Keep the set in backoff, so
+    // that a change of its `ConfigNamespace` triggers it.
     let is_held = observed.recovery.command.is_some() && matches!(plan.edit_state, EditState::Drifted(_));
-    // A wait can also end with a change of a namespace, or of a set further along a circle.
+    // A wait for suppliers is retried too. It can end without an event for this set, as when a namespace changes, or a
+    // set for which a supplier waits in turn.
     let is_waiting = is_unconfirmed || is_held || plan.edit_state == EditState::AwaitsSuppliers;
     Ok((!is_waiting).then_some(poll.unwrap_or(RESYNC_INTERVAL)))
 }

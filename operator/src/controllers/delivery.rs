@@ -58,6 +58,9 @@ fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Optio
 
 /// If the request is published, adds its `Delivered` condition and `delivery` to `status`, the next status of `object`.
 /// `Ready` is left unchanged. Returns whether the request has just expired while it was still queued.
+///
+/// `request` is the nodes' view of `object`. The report is built in two steps: first for the request's own namespace,
+/// and then for the descendants that inherit the change. Without a report, the request gets no `Delivered` condition.
 pub(super) async fn add_to_request_status(
     status: &mut PublishRequestStatus,
     object: &PublishRequest,
@@ -70,6 +73,7 @@ pub(super) async fn add_to_request_status(
     };
 
     let name = &object.spec.namespace_ref.name;
+    // `None` if the namespace has neither a rollout nor a watch.
     let namespace = get_rollout_status(&object.namespace().unwrap_or_default(), name, context).await?;
     let old = object.status.as_ref().map_or(&[][..], |old| &old.conditions);
     let stored_report = report_from_status(old, &status.delivery);
@@ -86,10 +90,12 @@ pub(super) async fn add_to_request_status(
         .map(|own| monitored_descendants(&own, context.stores()))
         .unwrap_or_default();
 
+    // The nodes record the expiry of a temporary change as an undo in their own name.
     let has_expired = request
         .undone
         .as_ref()
         .is_some_and(|undone| undone.by == Principal::nodes());
+    // The stored status shows no undo, so this is the first reconcile that could see the expiry.
     let was_live = object.status.as_ref().is_some_and(|old| old.undone.is_none());
     let rollouts = namespace.as_ref().map(|(_, status)| status);
     let expired_in_queue = has_expired
@@ -107,12 +113,16 @@ pub(super) async fn add_to_request_status(
             if expired_in_queue {
                 message = format!("{message}; {EXPIRED_IN_QUEUE_MESSAGE}");
             }
+            // `undo_report` stays in progress until the pods in `status` have the earlier values. There is nothing to
+            // wait for if the undo was reported as complete, or if no pod ever got the change.
             let status = rollouts.filter(|_| !is_undo_reported && !expired_in_queue);
             let live = publish_index(request)..saturating_i64(undone.position.index);
             (namespace.is_some() || stored_report.is_some()).then(|| undo_report(message, &live, status))
         }
+        // The namespace has no rollout or watch, or no longer has one, so only a final report stays.
         (None, None) => stored_report.filter(|stored_report| stored_report.reason.is_final()),
         (None, Some((_, namespace))) => {
+            // A request that found its values already live reports on the earlier change that wrote them.
             let mut reported = status.conditions.iter();
             let was_already_published = reported.any(|found| found.reason == Reason::AlreadyPublished);
             let change = if was_already_published {
@@ -139,6 +149,7 @@ pub(super) async fn add_to_request_status(
     } else {
         let finished = || DeliveryReport::new(DeliveryReason::Delivered, "no namespace below withholds it");
         let report = below::add_descendants(report, &descendants, revision);
+        // A request that has waited only for descendants must end as `Delivered`, rather than lose its condition.
         report.or_else(|| (was_in_progress && !descendants.is_empty()).then(finished))
     };
 
@@ -170,6 +181,8 @@ pub(super) async fn add_to_set_status(
         None => {
             let name = &set.spec.namespace_ref.name;
             let namespace = get_rollout_status(&set.namespace().unwrap_or_default(), name, context).await?;
+            // The namespace's report may still be about earlier values, so it must not be taken for this edit's while a
+            // newer publish awaits its rollout.
             let mut current = namespace.as_ref().and_then(|(_, status)| namespace_report(status));
             if let Some((path, status)) = namespace.as_ref().filter(|_| stored_report.is_none())
                 && has_unprocessed_publish(path, status, client).await?
@@ -202,6 +215,7 @@ async fn has_unprocessed_publish(
     status: &ConfigNamespaceStatus,
     client: Option<&OperatorClient>,
 ) -> Result<bool, Error> {
+    // Without the nodes, or without any progress, it is not known to be covered.
     let Some((client, processed_revision)) = client.zip(processed_revision(status)) else {
         return Ok(true);
     };
@@ -264,6 +278,7 @@ fn latest_revisions(status: &ConfigNamespaceStatus) -> Vec<i64> {
 /// Whether a rollout may still report to `request`: its change is unfinished in its namespace or below, or would be blamed
 /// if the pods of its namespace began to crash.
 pub(super) fn is_followed(request: &RequestSummary, stores: &Stores, now: jiff::Timestamp) -> bool {
+    // A request whose `Delivered` condition is not final is always followed.
     let Some(own) = stores.namespace_of(request).filter(|_| !request.status.is_delivering) else {
         return request.status.is_delivering;
     };
@@ -277,6 +292,7 @@ pub(super) fn is_followed(request: &RequestSummary, stores: &Stores, now: jiff::
         && request
             .finished_at()
             .is_some_and(|at| now.duration_since(at) < PICKUP_TIMEOUT);
+    // A namespace may report if it lists the change as unfinished, or has not seen this recent change yet.
     let may_report = |status: &ConfigNamespaceStatus| {
         let is_behind = processed_revision(status).is_some_and(|processed| indexes.last() > Some(&processed));
         (is_recent && is_behind) || unfinished_revisions(status).iter().any(|index| indexes.contains(index))
@@ -349,6 +365,8 @@ async fn find_original_change(
         }
     };
 
+    // If no listed write precedes the request, its values are older than the rollouts. Report on them as on the last
+    // finished revision.
     let Some(written) = find_deciding_write(&writes, published_index, status) else {
         let finished = legacy_rollouts(status).iter().map(last_good_revision);
         let finished = finished.chain(status.watch_progress.iter().map(|watch| watch.delivered_revision));
@@ -387,6 +405,7 @@ fn find_deciding_write<'w>(
         let has_live_value = !write.is_undone && (!write.is_replaced || is_partly_replaced);
         let mut unfinished = ledger_progress(status).into_iter().flat_map(|rollout| &rollout.changes);
         let entry = unfinished.find(|entry| has_live_value && entry.revision == saturating_i64(write.index));
+        // The order is `None` (finished or no longer live), `Some(false)` (unfinished), `Some(true)` (failed).
         (entry.map(|entry| entry.failed), write.index)
     })
 }
@@ -408,6 +427,7 @@ fn request_report(
     let report = change.and_then(|change| change_report(status, change));
     let mut report = match (report, first_revision) {
         (Some(report), _) => report,
+        // Rollouts have recorded progress, but none of it applies to this change.
         (None, Some(_)) => return stored_report.filter(|stored_report| stored_report.reason.is_final()),
         (None, None) => DeliveryReport::new(DeliveryReason::Queued, "the rollout has not begun"),
     };

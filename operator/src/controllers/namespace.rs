@@ -5,6 +5,10 @@
 //! 3. `execute` declares the namespace in the cluster, with the signed stamp of the spec's author.
 //! 4. `sync` relays reviews, and writes the projected `ConfigMap`s, the webhook secrets and the cluster's CA.
 //! 5. `status` writes the conditions and counts.
+//!
+//! To declare a namespace is to send its settings to the nodes. The object is declared once they have accepted it for
+//! the first time, which sets `status.revision`. The backlog is a low-priority queue for reconciles that come in bulk,
+//! such as those of new objects, so that they do not delay an edit of another object.
 
 mod adoption;
 mod connection;
@@ -118,6 +122,7 @@ fn defer_to_backlog(object: &ConfigNamespace, uid: &str, context: &Context) -> b
         context.backlog.push(object);
         return true;
     }
+    // The log has no entry until this process has reconciled the object. `push` returns false if it is queued already.
     context.reconcile_log().by_uid.get_with(uid, |_| ()).is_none() && context.backlog.push(object)
 }
 
@@ -140,6 +145,8 @@ fn record_whether_new(object: &ConfigNamespace, uid: &str, context: &Context) {
 
 async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
     let uid = object.uid().unwrap_or_default();
+    // A slot means that the backlog has started this reconcile. It must live until the end, since dropping it lets the
+    // backlog start the next one.
     let slot = context.backlog.take_slot(&object);
     if slot.is_none() && defer_to_backlog(&object, &uid, &context) {
         return Ok(Action::await_change());
@@ -186,6 +193,9 @@ enum Requeue {
 }
 
 /// Returns when to requeue, and the delay until a freeze next begins or ends, which caps any requeue delay.
+///
+/// A stamp that cannot be signed, and an error of the sync or the inventory, are returned only after the status is
+/// written.
 async fn reconcile_namespace(
     object: &ConfigNamespace,
     context: &Context,
@@ -210,16 +220,20 @@ async fn reconcile_namespace(
         Err(error) => (SyncResult::default(), Some(error)),
     };
 
+    // The inventory lists which `ConfigMap`s are written or held. `store` identifies the history of the nodes' data,
+    // with which it compares them.
     let store = synced.live.as_ref().and_then(|live| live.store.as_ref());
     match Box::pin(inventory::observe(&observed, store, client.as_ref(), context)).await {
         Ok(Some(inventory)) => synced.record_inventory(object, inventory),
         Ok(None) => {}
         Err(error) => {
+            // An empty result keeps the sync step's fields and conditions in the status as they are.
             synced = SyncResult::default();
             deferred_error.get_or_insert(error);
         }
     }
 
+    // While the object awaits approval to claim an existing path, `live` has only that pending change, and no freeze.
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
     let next_freeze_change = live.and_then(|live| freeze::next_transition_delay(live, jiff::Timestamp::now()));
 
@@ -256,6 +270,8 @@ async fn reconcile_namespace(
         (Plan::Wait(..) | Plan::Stall(..), _) | (_, DeclareResult::Rejected(..) | DeclareResult::Pending(_))
     );
     let is_unreachable = matches!(&plan, Plan::Wait(cause) if cause.reason == Reason::ClusterUnavailable);
+    // An unchanged, ready object needs no retries while its cluster is down. If `waits_for` is true, it is reconciled
+    // when the cluster is back.
     let is_at_rest = is_unreachable && is_ready_and_current(object);
     let requeue = if is_at_rest && context.waits_for(&ClusterNames::referred_to_by(object)) {
         Requeue::After(Some(resync_delay))

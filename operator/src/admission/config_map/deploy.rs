@@ -6,6 +6,11 @@
 //! A deploy is an edit of an adopted `ConfigMap`, as by `helm upgrade`. A postponed deploy is pending: it waits in an
 //! annotation while the content stays as it is, and only pods that are pointed at a copy of the `ConfigMap` get it. The
 //! caller runs `merge`, `question_for_nodes`, `follow_verdict`, `needed_copy` and `admit`, in this order.
+//!
+//! A deployer is a tool that sends a whole manifest, unlike `kubectl edit`, which edits the stored object by hand. A
+//! repeat is an update with the same manifest as the newest deploy. `Deploys` is the state in the annotation.
+//! `deploys.on(event)` changes that state only in memory, and `deploys.store` writes it, with the content that follows
+//! from it, into the `ConfigMap` to be admitted.
 
 use confman_api::deploy::{DeployRequest, DeployVerdict};
 use confman_crds::ConfigNamespace;
@@ -35,12 +40,14 @@ pub(crate) struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    /// One update may pause a `ConfigMap` and edit it, so its stored marks do not tell.
+    /// Whether the `ConfigMap` is paused after this update. One update may both pause and edit it, so the stored
+    /// annotations do not tell.
     pub(super) fn leaves_paused(&self) -> bool {
         adoption::is_paused(&self.attempted.metadata)
     }
 
-    /// Returns false if the note on the pending edit is removed by itself, rather than with all of Confman's annotations.
+    /// Returns false if the update removes the annotation `confman.io/pending-edit` but not that of the deploys, which
+    /// asks to discard the pending deploy.
     pub(super) fn keeps_note(&self) -> bool {
         let [before, after] = [self.stored, self.attempted].map(|map| annotation(&map.metadata, DEPLOYS_ANNOTATION));
         before != after || annotation(&self.attempted.metadata, PENDING_ANNOTATION).is_some()
@@ -59,6 +66,8 @@ pub(crate) struct Admitted {
 
 impl Admitted {
     pub(super) fn new(mut map: ConfigMap, warning: Option<String>) -> Self {
+        // Take the content out of the `managedFields` of plain updates. Otherwise a later server-side apply without
+        // force would fail with a conflict.
         adoption::disown_content(&mut map.metadata);
         Self { map, warning }
     }
@@ -105,9 +114,13 @@ impl<'a> NewDeploy<'a> {
         Ok(())
     }
 
-    /// An error in `surroundings` is the reason why there is no canary.
+    /// Merges the edit of the update into the present values, and makes a first decision on how it arrives.
+    ///
+    /// `surroundings` has the workloads and the state of the operator, or the reason why there can be no canary.
     pub(crate) fn merge(mut self, surroundings: Result<Surroundings, String>, now: Timestamp) -> MergedDeploy<'a> {
         let (name, deploys) = (self.attempt.stored.name_any(), &mut self.deploys);
+        // First end the earlier pending deploy if the content has it by now, or if no pod needs the old content any
+        // more. The new edit then builds on it.
         deploys.on(Event::ContentChanged);
         if let Ok(surroundings) = &surroundings
             && let Some(earlier) = deploys.pending().cloned()
@@ -165,10 +178,14 @@ impl MergedDeploy<'_> {
     pub(crate) fn follow_verdict(&mut self, verdict: DeployVerdict) -> Result<(), String> {
         match verdict {
             DeployVerdict::AcceptedWithWarning { warning } => self.notes.push(warning),
+            // `Waiting` is an obstacle that ends by itself, so the operator publishes the deploy later.
             DeployVerdict::Accepted | DeployVerdict::Waiting { .. } => {}
+            // A freeze does not forbid a return to the previous manifest.
             DeployVerdict::Frozen { .. } if self.new.deploys.is_rollback(&self.deploy) => {}
             DeployVerdict::Frozen { cause } | DeployVerdict::Refused { cause } => return Err(cause),
         }
+        // Only a deployer sends a manifest that equals the stored content, so only it could roll a postponed edit back.
+        // A repeat gets here only if `merge` has decided that it must not stay pending.
         let may_wait = self.new.update.is_by_deployer && !self.new.update.is_repeat;
         if let Some(surroundings) = self.surroundings.as_ref().filter(|_| may_wait) {
             self.arrival = self
@@ -187,6 +204,7 @@ impl MergedDeploy<'_> {
         if helm::lacks_signal(&self.new.admitted.metadata) {
             return Err(helm::NO_SIGNAL.to_owned());
         }
+        // This fails unless a canary can run. It returns the pod templates whose pods must keep the old content.
         let checked = surroundings.check(owner, &self.name(), deploys.pending(), &self.deploy.copy_id);
         let templates = checked.map_err(|cause| cause.to_string())?;
         let (mut deploys, mut map) = (deploys.clone(), self.new.admitted.clone());
@@ -209,6 +227,8 @@ impl MergedDeploy<'_> {
         self.arrival = Arrival::AtOnce(cause);
     }
 
+    /// Returns what the API server stores: the old content with the deploy pending if it is postponed, and otherwise
+    /// the merged content.
     pub(crate) fn admit(mut self) -> Admitted {
         let (name, deploys) = (self.name(), &mut self.new.deploys);
         match self.arrival {
@@ -218,8 +238,10 @@ impl MergedDeploy<'_> {
                 self.notes.push(note);
                 deploys.on(Event::LetThrough(self.deploy));
             }
+            // A repeat changes nothing, so it gets no warnings about its edit.
             Arrival::StillPending => self.notes.clear(),
-            // `kubectl diff`, Flux and Argo CD compare this with the stored object.
+            // `kubectl diff`, Flux and Argo CD compare the result of a dry run with the stored object, so it must show
+            // the edit.
             Arrival::Postponed(_) if self.new.attempt.is_dry_run => {
                 deploys.fill_with(&self.deploy, &mut self.new.admitted);
                 return Admitted::new(self.new.admitted, join(&self.notes));
@@ -228,15 +250,21 @@ impl MergedDeploy<'_> {
         }
         let mut admitted = self.new.admitted;
         if self.new.update.is_by_hand() {
+            // A paused or held `ConfigMap` gets exactly the edited content, even where that overwrites a temporary
+            // value.
             if self.new.is_detached {
                 deploys.on(Event::Edited(self.new.attempt.attempted));
             }
+            // The edit by hand may have brought in the lines of the pending deploy, which then ends.
             deploys.on(Event::ContentChanged);
         }
         if deploys.store(&mut admitted) == Stored::Nothing {
-            // It stays marked as overwritten, so that the operator leaves the content alone.
+            // The annotations have no room for the state, so only the content changes. It then no longer matches its
+            // digest annotation, so the operator takes it for an update that admission has missed, and does not revert
+            // it.
             deploys.fill(&mut admitted);
         }
+        // Tell whoever edits by hand that a deploy is still pending.
         let note = annotation(&admitted.metadata, PENDING_ANNOTATION).filter(|_| self.new.update.is_by_hand());
         self.notes.extend(note.map(str::to_owned));
         Admitted::new(admitted, join(&self.notes))

@@ -35,6 +35,7 @@ pub(crate) enum Owner<'a> {
 }
 
 pub(crate) enum Planned<'a> {
+    /// The outcome needs neither the workloads nor the nodes.
     Decided(Box<Admitted>),
     /// The manifest is that of the newest deploy, which is in effect or undone.
     RepeatedDeploy(Box<Admitted>),
@@ -51,16 +52,22 @@ fn left_to_operator<'a>(map: ConfigMap) -> Planned<'a> {
     Planned::Decided(Box::new(Admitted { map, warning: None }))
 }
 
+/// Chooses between `release`, `accept` and `ignore`.
+///
+/// If the owner cannot be read, the annotation of the deploys says whether the `ConfigMap` accepts them. If it does,
+/// the update passes unchanged, and otherwise its content is ignored.
 pub(crate) fn plan<'a>(attempt: Attempt<'a>, owner: Owner<'a>) -> Planned<'a> {
     let Attempt { stored, attempted, .. } = attempt;
     let found = match owner {
         Owner::Found(owner) if is_projected(owner, &stored.name_any()) => {
+            // Take `acceptDeploys` from the status, since the spec may be refused or await approval.
             Some((owner, Standing::as_accepted(owner, stored)))
         }
         Owner::Found(_) | Owner::Deleted => return release(attempt),
         Owner::Unknown => None,
     };
     let mut admitted = attempted.clone();
+    // Start from the stored content and marks, with the update's other changes, such as the team's own labels.
     adoption::restore(&mut admitted, stored);
     let mut deploys = match Deploys::read(stored) {
         Ok(deploys) => deploys,
@@ -69,6 +76,8 @@ pub(crate) fn plan<'a>(attempt: Attempt<'a>, owner: Owner<'a>) -> Planned<'a> {
             return leave_deploys_alone(attempt, admitted, may_accept_deploys, &cause);
         }
     };
+    // Whatever gets past this match has its content ignored. `held_by` is the owner if the `ConfigMap` is held after a
+    // restore, which only changes the warning.
     let held_by = match found {
         Some((owner, standing)) if standing.accepts_deploys => {
             return accept(attempt, owner, &standing, admitted, deploys);
@@ -78,6 +87,7 @@ pub(crate) fn plan<'a>(attempt: Attempt<'a>, owner: Owner<'a>) -> Planned<'a> {
         None if deploys.is_accepted() => return left_to_operator(attempted.clone()),
         None => None,
     };
+    // `interpret` returns `None` for an update of the metadata alone.
     let update = deploys.interpret(&stored.metadata, attempted, attempt.manager);
     let warning = update.map(|_| ignore(&mut admitted, attempt, held_by));
     decided(admitted, warning.filter(|_| attempt.has_other_content()))
@@ -94,7 +104,8 @@ fn leave_deploys_alone<'a>(
     if may_accept_deploys || attempt.leaves_paused() {
         copy_content(attempt.attempted, &mut admitted);
     }
-    // A deployer that replaces the object drops all marks, and means none of them.
+    // Removing only the unreadable annotation asks to discard it. A deployer that replaces the object drops all marks,
+    // the adoption's included, and asks for no such thing.
     let attempted = &attempt.attempted.metadata;
     if adopter(attempted).is_some() && annotation(attempted, DEPLOYS_ANNOTATION).is_none() {
         Deploys::discard(&mut admitted.metadata);
@@ -116,13 +127,17 @@ fn release(attempt: Attempt<'_>) -> Planned<'_> {
         update.is_some()
     });
     let (before, after) = (attempt.stored, attempt.attempted);
-    // Velero restores `managedFields` with a patch, before it restores the `ConfigNamespace`.
+    // An update that changes no content, label or annotation does not end the adoption. Velero makes one when it
+    // restores `managedFields`, before it restores the `ConfigNamespace`.
     if !is_deploy && before.labels() == after.labels() && before.annotations() == after.annotations() {
         return decided(admitted, None);
     }
+    // Nothing will deliver a pending deploy after the release, so put it into the content now. An update with content
+    // of its own replaces it instead.
     if !is_deploy {
         finish_deploy(&mut admitted);
     }
+    // Remove the marks, except for the annotation that lets the same `ConfigNamespace` adopt it again.
     adoption::release_keeping_consent(&mut admitted.metadata);
     let (owner, name) = (
         adopter(&attempt.stored.metadata).unwrap_or_default(),
@@ -157,12 +172,16 @@ fn accept<'a>(
             deploys.on(Event::Discarded);
         }
         deploys.write(&mut admitted);
+        // A deploy that is reaching the pods of a new template cannot be discarded. Its annotation then returns, and is
+        // also the warning.
         let kept = annotation(&admitted.metadata, PENDING_ANNOTATION).filter(|_| is_discarded);
         let warning = kept.map(str::to_owned);
         return decided(admitted, warning);
     };
 
     admitted.annotations_mut().remove(adoption::IGNORED_ANNOTATION);
+    // The manifest of the newest deploy is no new deploy if that one is in effect, or if it was undone and its deployer
+    // sends it again, as on every sync of Argo CD. So a repeat does not retry a failed edit.
     let is_undone = |phase: &Phase| update.is_by_deployer && matches!(phase, Phase::Undone(_));
     if update.is_repeat && deploys.pending().is_none_or(|pending| is_undone(&pending.phase)) {
         let warning = describe_repeat(attempt, &deploys);

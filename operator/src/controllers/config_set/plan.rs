@@ -57,6 +57,11 @@ fn request_ref(request: &impl ResourceExt) -> RequestRef {
     }
 }
 
+/// Classifies the latest edit. The first case that applies wins.
+///
+/// A set that is invalid, cannot be compared or has no stamp comes first, and then a renewal, since that replaces the
+/// request. After that, the set is `Live` if no key differs. An edit that was published but differs is never requested
+/// again: its state only says why it differs. `ownership.dropped` has the set's live keys that no set lists any more.
 fn edit_state(observed: &Observed, ownership: &Ownership, may_renew: bool) -> EditState {
     let keys = match (&observed.keys, &observed.comparison) {
         (Err(error), _) => return EditState::Stall(Reason::InvalidSpec.with(error.to_string())),
@@ -72,6 +77,7 @@ fn edit_state(observed: &Observed, ownership: &Ownership, may_renew: bool) -> Ed
         return EditState::NeedsRenewal(deletes);
     }
 
+    // Only an empty set gets here without a desired request, and it has nothing to publish.
     let was_live = observed.was_live() || observed.desired_request.is_none();
     // Matching values count as `Live` only if a node accepted the request. Otherwise someone without read access could
     // guess values and watch `Ready` to confirm them.
@@ -108,21 +114,25 @@ fn unpublished_state(observed: &Observed, differing: &[String]) -> EditState {
         return EditState::NeedsRequest;
     }
 
-    // The nodes protect a hotfix only from requests that were open before it.
+    // The nodes mark a request as outdated only if a key changes after it was opened. This edit may have waited without
+    // a request, so a hotfix in that time must be found here.
     let overtaken = overtaken_keys(observed, differing);
     if !overtaken.is_empty() {
         EditState::Overtaken(overtaken)
     } else if observed.suppliers.iter().any(|supplier| supplier.is_needed) {
+        // Readers would lack a key without these suppliers.
         EditState::AwaitsSuppliers
     } else if let Some(rest) = rest_of_grace(observed) {
         EditState::AwaitsCommit(rest)
     } else if !observed.suppliers.is_empty() {
+        // These suppliers only change a key, or their status is not up to date yet.
         EditState::AwaitsSuppliers
     } else {
         EditState::NeedsRequest
     }
 }
 
+/// Whether the edit prunes or was renewed, in a cluster that is new enough to let such an edit wait.
 fn may_have_waited(observed: &Observed) -> bool {
     let renewals = observed.set.spec.edit.as_ref().and_then(|edit| edit.renewals);
     observed.can_order_edits && (!observed.deletes().is_empty() || renewals > Some(0))
@@ -137,7 +147,8 @@ fn rest_of_grace(observed: &Observed) -> Option<Duration> {
 
 /// The keys that the latest edit would prune, although another set lists them.
 fn moved_keys(observed: &Observed) -> Vec<String> {
-    // A release before 0.9 has held such an edit back for a temporary set too, and an upgrade must not let it go.
+    // `renewals` is absent from a pruning edit that was stamped before release 0.9. Those releases held such an edit
+    // back for a temporary sibling too, and an upgrade must not let it go ahead.
     let is_released = observed
         .set
         .spec
@@ -159,6 +170,9 @@ fn overtaken_keys(observed: &Observed, differing: &[String]) -> Vec<String> {
 }
 
 /// Whether a new request for the latest edit would take back nobody's decision, such as a rejection or a hotfix.
+///
+/// The edit must also still be for the same cluster and path. After a restore or a change of path, a person decides
+/// whether to publish it again.
 fn can_renew(observed: &Observed, differing: &[String]) -> bool {
     let stamp = observed.set.spec.edit.as_ref().map(|edit| &edit.requested_by);
     let is_closed = request_state::parse(observed.request_state()).is_some_and(RequestState::is_final);
@@ -171,6 +185,12 @@ fn can_renew(observed: &Observed, differing: &[String]) -> bool {
 }
 
 /// Returns what the latest edit should prune, if its stamp no longer fits what the other sets list and may be renewed.
+///
+/// `stamped` is what the edit prunes now, and `wanted` what it should prune. Only a recent edit may prune further keys
+/// (`RenewalScope::AnyKeys`). A published edit is renewed only to prune further keys. An unpublished one is also
+/// renewed if it prunes too much, if its request is open although a supplier must go first, or if `publishAt` has
+/// passed. In the last two cases the list may stay the same: the renewal replaces the request, and drops a past
+/// `publishAt`.
 fn find_renewal(observed: &Observed, ownership: &Ownership, differing: &[String]) -> Option<Vec<String>> {
     let now = Timestamp::from_millis(observed.now.as_millisecond());
     let scope = renewal_scope(&observed.set.spec, now).filter(|_| can_renew(observed, differing))?;
@@ -207,6 +227,8 @@ fn has_missed_schedule(observed: &Observed) -> bool {
 /// Whether the keys differ because the cluster was restored or recreated. Drift that a backup has kept remains drift.
 fn is_lost(observed: &Observed, differing: &[String]) -> bool {
     let published = observed.published_status();
+    // A key that differs now, but was not reported as drifted, has lost its value. If all had drifted before, the edit
+    // counts as lost only if the present cluster lacks its published request.
     let had_matched = published.is_some_and(|status| differing.iter().any(|key| !status.drifted_keys.contains(key)));
     observed.earlier_cluster_id().is_some() && (had_matched || !observed.recovery.has_published_request)
 }

@@ -1,5 +1,10 @@
 //! The status step for a `ConfigSet`. `Ready` is true while the live values equal the spec, apart from temporary ones,
 //! and while the last edit is on standby or has expired.
+//!
+//! An edit is one change of the spec. It becomes one request, and the nonce of its stamp identifies it. `model.rs`
+//! explains each `EditState`. The status is also the controller's memory: `publishedEdit`, `publishedPath` and
+//! `publishedClusterId` say which edit was published and where, even after its request is deleted. Admission reads
+//! `publishedKeys` to find what the next edit prunes, and other sets read `pendingKeys`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +27,7 @@ use crate::runtime::context::EventSpec;
 /// Limit on the undo message that a condition quotes, so that the advice after it is not truncated.
 const MAX_UNDO_MESSAGE_BYTES: usize = 1024;
 
-/// Computes the new status. The set now answers for `managed_keys`.
+/// Computes the new status. `managed_keys` are the keys that the set manages after this reconcile, and may prune later.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -34,8 +39,11 @@ pub(super) fn compute_status(
     let mut next = old.clone();
     let mut verification = None;
 
+    // While the set waits for its cluster or is invalid, the fields about its request and its keys keep their values.
     if !matches!(edit_state, EditState::Wait(..) | EditState::Stall(..)) {
         let name = observed.desired_request.as_ref().map(PublishRequest::name_any);
+        // Name the request if this reconcile has created it, if it exists, or if it was named before. The last case is
+        // how later reconciles tell a deleted request from one that was never created.
         let has_request =
             *edit_state == EditState::NeedsRequest || observed.current_request.is_some() || old.request == name;
         next.request = name.filter(|_| has_request);
@@ -52,7 +60,7 @@ pub(super) fn compute_status(
             .map(|status| status.effective.clone())
             .unwrap_or_default();
 
-        // The evidence for the last edit outlives that edit's request.
+        // The pull requests of the last edit, and their verification, stay in the status after its request is deleted.
         let kept = (old.request == next.request).then_some((&old.pull_requests, &old.conditions));
         let evidence = request_status.map(|it| (&it.pull_requests, &it.conditions)).or(kept);
         next.pull_requests = evidence.map(|(pulls, _)| pulls.clone()).unwrap_or_default();
@@ -70,6 +78,7 @@ pub(super) fn compute_status(
             .map(ConfigKey::as_str)
             .filter(|_| !matches!(edit_state, EditState::Live | EditState::Expired))
             .collect();
+        // Keys that someone else has written while the edit's request is unpublished count as drifted too.
         let is_open = next.request_state.is_some() && !observed.was_live();
         let overtaken = observed.overtaken_keys().into_iter();
         let overtaken = overtaken.filter(|key| is_open && (observed.has_key(key) || observed.deletes().contains(key)));
@@ -80,6 +89,8 @@ pub(super) fn compute_status(
             .collect();
     }
 
+    // In these states the edit has been published. A lost edit keeps the ID of the earlier cluster, so that the next
+    // reconcile still finds it lost, rather than drifted.
     let is_lost = matches!(edit_state, EditState::Lost(_));
     if is_lost || matches!(edit_state, EditState::Live | EditState::Expired | EditState::Drifted(_)) {
         let earlier = observed.earlier_cluster_id().filter(|_| is_lost);
@@ -104,6 +115,9 @@ pub(super) fn compute_status(
 }
 
 /// Returns `status.pendingKeys`, by which other sets know whether to wait for this one.
+///
+/// A listed key without a value is `Add`. Any other key that an edit in progress changes or deletes is `Change`. A
+/// stalled edit is not in progress, so only its missing keys make others wait.
 fn pending_keys(observed: &Observed, status: &ConfigSetStatus, is_stalled: bool) -> BTreeMap<String, PendingKey> {
     let nonce = observed.set.spec.edit.as_ref().map(|edit| &edit.requested_by.nonce);
     let is_under_way = status.published_edit.as_ref() != nonce && !is_stalled;
@@ -113,6 +127,7 @@ fn pending_keys(observed: &Observed, status: &ConfigSetStatus, is_stalled: bool)
     let differing: Option<BTreeSet<_>> = shown.map(|it| it.differing.iter().map(ConfigKey::as_str).collect());
     let is_absent = |key: &ConfigKey| match comparison {
         Some(comparison) => comparison.absent.contains(key),
+        // Without a comparison, assume that a key which the set has never published has no value.
         None => is_under_way && status.published_keys.binary_search(&key.to_string()).is_err(),
     };
 

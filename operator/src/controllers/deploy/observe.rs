@@ -48,6 +48,9 @@ pub(crate) struct ObservedMap {
 
 impl ObservedMap {
     /// Whether it has content that is not to be taken for a deploy, or cannot be merged yet.
+    ///
+    /// That is an overwritten `ConfigMap` that does not accept deploys, or whose earlier content is known from neither
+    /// the nodes nor the backup.
     pub(crate) fn is_left_alone(&self) -> bool {
         let can_merge = self.store.is_some() || self.backup.original(&self.map.name_any()).is_some();
         self.standing.is_overwritten && !(self.standing.accepts_deploys && can_merge)
@@ -96,10 +99,13 @@ impl Store {
 }
 
 impl Rollout {
+    /// A newer deploy may end a bake that has only activations and this namespace's deploys, which have no request.
+    /// `ends_at` is set once the pods are healthy.
     fn of(view: &RolloutView) -> Self {
         let mut baking = view.changes.iter().filter(|it| it.state == RolloutChangeState::Baking);
         // Nothing undoes a kill switch by itself, so its bake protects nothing.
         let may_end = baking.all(|it| it.is_activation || (it.request_id.is_none() && it.namespace == view.namespace));
+        // An attempt without a stage is the bake.
         let mut bake = view.attempt.iter().filter(|attempt| attempt.stage.is_none());
         let can_end = may_end && bake.any(|bake| bake.ends_at.is_some());
         Self {
@@ -115,6 +121,7 @@ pub(super) async fn observe(owner: &DeployOwner<'_>) -> Result<Observed, Error> 
     let mut observed = Observed::default();
     for projection in &object.spec.projections {
         let name = &projection.config_map_name;
+        // An adopted `ConfigMap` needs its backup even if it accepts no deploys.
         if projection.accept_deploys != Some(true) && !is_listed_as_adopted(object, name) {
             continue;
         }
@@ -156,6 +163,10 @@ pub(super) async fn list_users(owner: &DeployOwner<'_>) -> Result<Vec<User>, Err
     listed.map_err(Error::kubernetes("list the users of a ConfigMap"))
 }
 
+/// Returns `None` if the nodes are not needed or fail, so that a deploy reaches the pods without them.
+///
+/// `RolloutMoved` is the only error that is returned. It means that the nodes do answer, but the rollout has changed
+/// between two reads.
 async fn read_store_if_needed(
     owner: &DeployOwner<'_>,
     projection: &Projection,
@@ -173,6 +184,8 @@ async fn read_store_if_needed(
     }
 }
 
+/// Returns `None` if the nodes cannot render the files, or if `map` was written from another history, as before a
+/// restore.
 async fn read_store(
     owner: &DeployOwner<'_>,
     nodes: &OperatorClient,
@@ -194,10 +207,13 @@ async fn read_store(
         .map_err(Error::node("read a rollout"))?;
     let mut views = Vec::new();
     if let Some(RolloutState { view, stage_views, .. }) = rollout.as_ref().filter(|_| has_restart_stage(&object.spec)) {
+        // The last two views are what the bake gets, which is what all pods get, and the values without any running
+        // change.
         for stage in stage_views.last_chunk::<2>().into_iter().flatten() {
             views.push(source::fetch_stage_files(object, projection, view, &stage.changes, nodes, context).await?);
         }
     } else {
+        // No rollout of the namespace restarts pods, so the published files are the only view.
         views.push(source::fetch_files(object, projection, nodes, context).await?);
     }
     let views: Vec<_> = views.into_iter().collect::<Result<_, _>>().unwrap_or_default();

@@ -8,6 +8,12 @@
 //! A pending deploy first waits for `GRACE_PERIOD`. If a new pod template arrives, Kubernetes rolls the edit out with
 //! it. Otherwise the deploy is staged and gets a canary. It skips the canary if its rollout stays blocked, unless it
 //! has failed before.
+//!
+//! `Deploys` is the state in the `ConfigMap`'s annotation, and `deploys.on(event)` changes only the planned copy of it.
+//! Most events just report an observation, and do nothing unless it matters. `LetThrough` and `Finished` put the deploy
+//! into the content, without and after a rollout. A pending deploy is in one of four phases: `Waiting` to be published,
+//! `RollingOut` on the nodes, `Updating` while Kubernetes replaces pods for a new template, or `Undone`. It is baking
+//! once it has passed its stages: the content has it, but a failure can still undo it.
 
 use std::time::Duration;
 
@@ -57,6 +63,9 @@ pub(crate) enum NodeRequest {
 
 impl Planned {
     /// Workloads are polled. Changes of `ConfigMap`s and of the nodes' state trigger a reconcile.
+    ///
+    /// A new deploy or a restart is polled fast at first. An undone deploy needs no polling, and `None` means that
+    /// nothing else does.
     pub(crate) fn requeue(&self, now: Timestamp) -> Option<Duration> {
         let pending = self.deploys.pending();
         let is_recent = |time: Timestamp| now.duration_since(time) < FAST_POLL_PERIOD;
@@ -85,6 +94,7 @@ impl Planned {
 pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
     let now = observed.now;
     let mut plans: Vec<_> = observed.maps.iter().map(|map| follow(observed, map)).collect();
+    // Each identifies the permanent values of one `ConfigMap` with its pending deploy.
     let wanted: Vec<_> = plans.iter_mut().map(|it| it.deploys.wanted_digest()).collect();
     let followed = snapshot(&plans);
     for ((found, planned), own) in observed.maps.iter().zip(&mut plans).zip(&wanted) {
@@ -92,6 +102,8 @@ pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
         let users = Users::of(&name, &observed.users);
         let files = (own, of_siblings(observed, found, &wanted));
         planned.combination = Digest::of_canonical(&(users.template_digests(), files));
+        // A canary tests one combination of templates and files. If that has changed, a staged or failed deploy waits
+        // for another canary.
         planned.deploys.on(Event::CombinationSeen(planned.combination, now));
         join_siblings(planned, &of_siblings(observed, found, &followed), now);
         follow_workloads(planned, &users, now);
@@ -101,6 +113,7 @@ pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
     for (found, planned) in observed.maps.iter().zip(&mut plans) {
         let siblings = of_siblings(observed, found, &all);
         follow_siblings(planned, &siblings);
+        // This plan has begun a restart, which is dated from its deploy. `RESTART_DELAY` must count from now instead.
         if planned.deploys.restarting_since() > found.deploys.restarting_since() {
             planned.deploys.on(Event::RestartBegun(now));
         }
@@ -125,10 +138,12 @@ fn of_siblings<'a, T>(observed: &Observed, found: &ObservedMap, items: &'a [T]) 
     siblings.map(|(_, item)| item).collect()
 }
 
-/// The edits of one workload share their canary, since each may need the other.
+/// Makes a staged or undone deploy wait for another canary if a sibling has just got a new one. The edits of one
+/// workload share their canary, since each may need the other.
 fn join_siblings(planned: &mut Planned, siblings: &[&Deploys], now: Timestamp) {
     let waiting = siblings.iter().filter_map(|sibling| find_waiting(sibling));
     for sibling in waiting.filter(|sibling| is_in_grace_period(sibling, now)) {
+        // A sibling that has failed before is only being tried again, so no deployer has just written it.
         let is_deployed = !sibling.has_failed;
         planned.deploys.on(Event::SiblingWaits { is_deployed, now });
     }
@@ -155,20 +170,26 @@ fn follow(observed: &Observed, found: &ObservedMap) -> Planned {
     };
     let standing = &found.standing;
     planned.deploys.on(Event::AcceptanceSet(standing.accepts_deploys));
+    // A missed rollback of a pending deploy leaves the content as it is, so it shows only in the deployer's metadata.
     let deployer = found.deploys.find_missed_deployer(&found.map.metadata);
     if standing.accepts_deploys && (standing.is_overwritten || deployer.is_some()) {
         let writer = deployer.unwrap_or_else(|| last_writer(&found.map));
         merge_missed_update(&mut planned, found, writer, &users, now);
     }
+    // This ends the pending deploy if the content has it by now, as after its last stage.
     planned.deploys.on(Event::ContentChanged);
     if let Some(store) = &found.store {
         let is_updating = users.workloads.iter().any(|workload| workload.replicas().is_updating());
         let since = planned.deploys.restarting_since();
+        // A restart for a deploy that no rollout delivers ends once no workload is updating, or the rollout is blocked.
+        // In the first seconds, it may just not have begun.
         let is_over = !is_updating || store.rollout.block.is_some();
         if is_over && since.is_some_and(|since| now.duration_since(since) > RESTART_DELAY) {
             planned.deploys.on(Event::PodsRestarted);
         }
         planned.deploys.on(Event::RolloutReported(&store.progress));
+        // If the deploy's files also have temporary values, the stages test both together. This event applies such a
+        // deploy once all pods get it, and stages a deploy again if a temporary value of its files begins or ends.
         if let Some(for_all) = store.permanent.first() {
             let temporary = &store.temporary;
             planned.deploys.on(Event::ViewsSeen {
@@ -190,6 +211,8 @@ fn merge_missed_update(planned: &mut Planned, found: &ObservedMap, writer: &str,
         published: found.store.as_ref().and_then(|store| store.permanent.first()),
     });
     let update = deploys.read_update(map, writer);
+    // A repeat of the newest manifest is no new deploy, and a pending one stays pending. The exception is a pending
+    // deploy whose workloads have a new template, since those pods may need the edit.
     let needs_content = deploys
         .pending()
         .is_some_and(|pending| users.progress(pending) != Progress::NoNewTemplate);
@@ -215,6 +238,11 @@ fn last_writer(map: &ConfigMap) -> &str {
     last.and_then(|entry| entry.manager.as_deref()).unwrap_or_default()
 }
 
+/// Updates the pending deploy from the pod templates of its workloads.
+///
+/// The deploy is applied once no pod needs the old content, or at once if admission has missed a pod of a new template.
+/// After the grace period, a rollback to the previous manifest also passes without a canary, unless it would restart
+/// pod templates that never ran on that content.
 fn follow_workloads(planned: &mut Planned, users: &Users<'_>, now: Timestamp) {
     let Some(pending) = planned.deploys.pending().cloned() else {
         return;
@@ -237,6 +265,9 @@ fn follow_workloads(planned: &mut Planned, users: &Users<'_>, now: Timestamp) {
 }
 
 /// Lets an edit pass once its rollout has been blocked for too long.
+///
+/// The limit is two minutes. A deploy that has failed before is undone again instead, and one that is baking stays for
+/// good. A canary that is scheduled but not ready counts as no block, since the edit may be what breaks it.
 fn follow_block(planned: &mut Planned, store: Option<&Store>, users: &Users<'_>, now: Timestamp) {
     let pending = find_awaiting_rollout(&planned.deploys, now).cloned();
     let needs_rollout = pending.is_some() || planned.deploys.is_baking();
@@ -262,6 +293,7 @@ fn find_block(store: Option<&Store>, pending: Option<&Deploy>, now: Timestamp) -
     }
     match pending.map(|pending| &pending.phase) {
         Some(Phase::Waiting(Some(Obstacle::Temporary(cause)))) => Some(cause.clone()),
+        // It has not been sent to the nodes yet, so no rollout could have started.
         Some(Phase::Waiting(None)) => None,
         Some(_) if pending.is_some_and(|pending| now.duration_since(pending.at) < START_DELAY) => None,
         Some(_) | None => Some("its rollout has not started".to_owned()),
@@ -291,7 +323,10 @@ fn find_awaiting_rollout(deploys: &Deploys, now: Timestamp) -> Option<&Deploy> {
     })
 }
 
-/// The `ConfigMap`s of one deploy may depend on each other, so none stays behind.
+/// Lets a waiting deploy skip its canary if a deployer has changed a sibling at once within the grace period.
+///
+/// The two then count as one release, whose `ConfigMap`s may depend on each other. A deploy that has failed keeps
+/// waiting.
 fn follow_siblings(planned: &mut Planned, siblings: &[&Deploys]) {
     let mut applied = siblings.iter().filter_map(|sibling| sibling.applied());
     if let Some(waiting) = find_waiting(&planned.deploys).cloned()
@@ -313,6 +348,7 @@ fn next_request(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now
     }
     // A bake that has yet to prove healthy is taken back, so that an undo of the newer deploy has good content to return to.
     let ends_bake = has_newer && store.progress == DeployProgress::RollingOut;
+    // Also withdraw a staged deploy that is neither baking nor the pending one any more.
     if let Some(id) = deploys.staged_id()
         && (ends_bake || !deploys.is_baking())
         && !deploys.is_pending_staged()
@@ -323,6 +359,7 @@ fn next_request(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now
         };
         return Some(NodeRequest::Withdraw(id.to_owned(), cause));
     }
+    // `record` is what the published values lack of the unrecorded deploys. If they lack nothing, those are recorded.
     let record = store
         .permanent
         .iter()
@@ -340,6 +377,9 @@ fn next_request(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now
     staging.or(record.map(NodeRequest::Record))
 }
 
+/// Stages the pending deploy once its own grace period and those of its siblings are over.
+///
+/// It waits for an earlier deploy that is baking, and for an unrecorded one that has changed the same files.
 fn plan_staging(deploys: &mut Deploys, store: &Store, siblings: &[&Deploys], now: Timestamp) -> Option<NodeRequest> {
     let due = find_due(deploys, now)?.clone();
     let waiting: Vec<_> = siblings.iter().filter_map(|sibling| find_waiting(sibling)).collect();

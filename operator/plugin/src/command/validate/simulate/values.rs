@@ -3,6 +3,10 @@
 //! The base is the manifests of `--base`, which stand for what is already published. Each changed `ConfigSet` or
 //! `PublishRequest` becomes a `Submission`. One may be valid only after another, so they are tried in rounds, until a
 //! round publishes nothing or the retries are used up. What is left is reported as refused, or as having no safe order.
+//!
+//! The cluster is one in memory, which publishes an accepted request at once. `group.head` has the namespaces that are
+//! being checked, and a namespace's `writers` are its `ConfigSet`s and `PublishRequest`s. A final key is one that
+//! descendants may not override, and is named with `--final`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,6 +31,7 @@ const MAX_RETRIES: usize = 3;
 const MAX_LISTED_SECRETS: usize = 20;
 
 pub(super) struct Submission<'a> {
+    /// The namespace to which it publishes.
     pub(super) target: &'a Declared<'a>,
     pub(super) manifest: &'a Manifest,
     pub(super) spec: RequestSpec,
@@ -37,6 +42,10 @@ pub(super) struct Submission<'a> {
 }
 
 impl<'a> Simulation<'a> {
+    /// Publishes the permanent values of the base, ancestors first.
+    ///
+    /// `postponed` has the namespaces that `declare_base_paths` has left for now, each with the object that claims its
+    /// path. They are declared only here, after the values of their ancestors.
     pub(super) fn publish_base(&mut self, mut postponed: BTreeMap<&'a NamespacePath, Claim>) {
         let group = self.group;
         for declared in &group.base {
@@ -49,6 +58,7 @@ impl<'a> Simulation<'a> {
                 let Some(mut spec) = permanent.as_ref().and_then(requests::without_history) else {
                     continue;
                 };
+                // The base counts as published already, so options such as `publishAt` no longer apply.
                 spec.terms = PublishingOptions::default();
                 if self.submit(declared, spec).is_err() {
                     let message = "this is left out of the base, because the cluster would refuse it";
@@ -58,6 +68,10 @@ impl<'a> Simulation<'a> {
         }
     }
 
+    /// Submits the changed objects in rounds, and reports the outcome of each.
+    ///
+    /// A submission is tried only once its `suppliers` are published. Only a round that leaves a refused submission
+    /// counts as a retry, so a long chain of suppliers does not use up the retries.
     pub(super) fn submit_values(&mut self) {
         let mut pending = self.list_submissions();
         self.link_suppliers(&mut pending);
@@ -92,6 +106,7 @@ impl<'a> Simulation<'a> {
                 self.report_accepted(submission, &report);
                 self.mark_final_keys(submission.target);
             }
+            // It changes nothing, or its namespace has an error of its own.
             Ok(None) => {}
             Err(rejection) => {
                 submission.rejection = Some(rejection);
@@ -101,6 +116,10 @@ impl<'a> Simulation<'a> {
         true
     }
 
+    /// Reports the submissions that the rounds have left over.
+    ///
+    /// One that waits for a stuck set (see `find_stuck`) has no safe order. One that has only waited so far is tried
+    /// now, so that its own errors are found too. The rest are reported as refused.
     fn report_unpublished(&mut self, pending: Vec<Submission<'a>>) {
         let stuck = find_stuck(&pending);
         for mut submission in pending {
@@ -118,6 +137,9 @@ impl<'a> Simulation<'a> {
         }
     }
 
+    /// Builds a submission for each object that differs from the base, and for each set that has dropped keys.
+    ///
+    /// An unchanged set can have dropped keys too, if it continues a set that was removed (see `pruning.rs`).
     fn list_submissions(&mut self) -> Vec<Submission<'a>> {
         let input = self.input;
         let group = self.group;
@@ -166,6 +188,10 @@ impl<'a> Simulation<'a> {
         }
     }
 
+    /// Builds the request of `manifest`, which may prune the keys in `prunable`.
+    ///
+    /// Returns `None` if the object has an error, requests no change, or has only changes that cannot be checked
+    /// offline. `check_object` has already reported a changed immutable field.
     fn prepare(&mut self, manifest: &Manifest, prunable: Vec<String>) -> Option<RequestSpec> {
         if self.input.changed_immutable_field(manifest).is_some() {
             return None;
@@ -193,6 +219,7 @@ impl<'a> Simulation<'a> {
             self.report(finding);
             spec.terms.publish_at = None;
         }
+        // Leave out drafts, rollbacks and `expectedVersion`, which refer to the history of a real cluster.
         let checkable = requests::without_history(&spec);
         if checkable.as_ref() != Some(&spec) {
             let message = "the drafts, versions and requests that it refers to are in the cluster, and are not checked";
@@ -201,7 +228,11 @@ impl<'a> Simulation<'a> {
         checkable
     }
 
-    /// Leaves out the keys in the folder of another namespace, unless a base tells whether it was handed over.
+    /// Without `--base`, leaves out the keys in a folder that is also a namespace, such as `db/host` of `/shop` beside
+    /// `/shop/db`.
+    ///
+    /// The cluster refuses such a key if the folder already belongs to that namespace, and only a base tells whether it
+    /// does. Returns `None` if no change is left.
     fn without_shared_folders(
         &mut self,
         target: &Declared<'_>,
@@ -230,6 +261,7 @@ impl<'a> Simulation<'a> {
         )
     }
 
+    /// Submits and publishes `spec`. Returns `Ok(None)` if it changes nothing, or its namespace is not declared.
     fn submit(&mut self, target: &Declared<'_>, mut spec: RequestSpec) -> Result<Option<Report>, Rejection> {
         // A namespace that could not be declared has an error of its own.
         let Some(claim) = self.claims.get(&target.namespace.path) else {
@@ -244,6 +276,7 @@ impl<'a> Simulation<'a> {
         for warning in &report.warnings {
             self.report(manifest.at_key(Severity::Warning, warning.key.as_str(), &warning.message));
         }
+        // It was refused in an earlier round, so its outcome depends on the order.
         if submission.rejection.is_some() {
             let message = "it is valid only once other objects of the input are published; if it is refused before that, resubmit it";
             self.report(manifest.at(Severity::Unknown, "/spec", message));
@@ -275,6 +308,9 @@ impl<'a> Simulation<'a> {
         !ClusterSettings::default().identity.is_human(&author)
     }
 
+    /// Reports the last rejection of `submission`, if it has one.
+    ///
+    /// If that names a plain secret, the request is submitted again without that key, to find the next one.
     fn report_refused(&mut self, submission: Submission<'a>) {
         let Submission {
             target,

@@ -1,5 +1,9 @@
 //! Checks each namespace's final view. The nodes bind a schema whatever the values are, so this step finds the unchanged
 //! values that a changed schema refuses.
+//!
+//! A view is a namespace's own and inherited values, after all changes of the input. The base is the manifests of
+//! `--base`, which stand for what is already published. A `lineage` is a path with its ancestors, and the owner of a
+//! key is the `ConfigSet` or `PublishRequest` that writes it there.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,6 +43,7 @@ fn is_listed(violations: &Violations<'_>, lineage: &[&str], fingerprint: &str) -
 }
 
 impl<'a> Simulation<'a> {
+    /// Returns the violations of the base. Call it before the changed namespaces and values are applied.
     pub(super) fn base_violations(&self) -> Violations<'a> {
         let mut known = Violations::new();
         for declared in &self.group.base {
@@ -53,6 +58,11 @@ impl<'a> Simulation<'a> {
         known
     }
 
+    /// Reports each schema violation at the owner of its key, or else at the `ConfigNamespace`.
+    ///
+    /// `known` has the violations of the base, which are only warnings, since this change has not caused them. A
+    /// violation with an empty pointer is about the view as a whole, such as a missing key. It is no error, because the
+    /// real cluster may have keys that are in no manifest.
     pub(super) fn check_views(&mut self, known: &Violations<'_>) {
         let group = self.group;
         let owners = self.owners();
