@@ -1,4 +1,7 @@
 //! `amend`: submits the next revision of a request, edited and merged with what was published since.
+//!
+//! A revision is a whole new request that names the earlier one in `amends`. For example, a request edits version 3 of
+//! `app.yaml`, and someone else publishes version 4. `amend` merges the edit into version 4, and submits the result.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -89,10 +92,12 @@ fn parse_pair(text: &str) -> Result<(ConfigKey, String), String> {
 
 /// The change of one key in the new revision.
 struct Change {
+    /// The version of the namespace's own value on which the edit is based, or 0 if it had none.
     base: u64,
     /// `None` for a deletion, a rollback or a secret.
     value: Option<ConfigValue>,
     operation: Operation,
+    /// The version that a rollback returns to.
     to_version: Option<u64>,
 }
 
@@ -118,6 +123,7 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
     // The revision is built from what the plugin has read, so it would lose anything else.
     crate::request::unknown::refuse(&args.name, &request.unknown_content)?;
 
+    // A request that has no `PublishRequest` object came over HTTP, and so does its revision.
     let backend = if request.object.is_some() {
         Backend::select(options, Target::Request(&args.name)).await?
     } else {
@@ -128,6 +134,8 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
     let live = backend.read(request.namespace.as_str()).await?;
     let mut changes = requested_changes(&request, &live, args)?;
     let has_editor = !args.no_edit && args.set.is_empty() && args.set_file.is_empty() && args.drop.is_empty();
+    // This replaces the values in `changes` with the merged ones. Conflicting text gets conflict markers, which only
+    // the editor can resolve.
     let conflicts = merge_all(&live, &mut changes, args.overwrite).await?;
     if !has_editor && !conflicts.is_empty() {
         return Err(FailureKind::Rejected.with_message(format!(
@@ -137,6 +145,7 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
         )));
     }
 
+    // The block below lets every error reach `editor.finish`, which then keeps the edited file and names it.
     let mut editor = Editor::default();
     let submitted = Box::pin(async {
         if has_editor {
@@ -157,6 +166,7 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
             let opened = nodes.client.open_change_set(&body).await.map_err(failed)?;
             return http_api::report_submission(options, &nodes, opened, args.wait).await;
         };
+        // The dry run tells `build_object` which keys are secrets, whose values must not be stored in an object.
         let plan = nodes.client.plan_change_set(&body).await.map_err(failed)?;
         let object = build_object(live.require_object_name()?, &body, &plan);
         let object = object.map_err(|problem| FailureKind::Rejected.with_message(problem.detail))?;
@@ -211,6 +221,7 @@ fn requested_changes(request: &PublishRequestView, live: &EffectiveView, args: &
 async fn merge_all(live: &EffectiveView, changes: &mut Changes, overwrites: bool) -> Result<String, Failure> {
     let mut conflicts = String::new();
     for (key, change) in changes {
+        // If the key was published since `base`, this has the nodes merge, and updates `change.value` if that succeeds.
         let Some(conflict) = merge::onto_live(live, key, change.base, &mut change.value).await? else {
             continue;
         };
@@ -260,6 +271,8 @@ fn apply_document(text: &str, live: &EffectiveView, changes: &mut Changes) -> Re
     let before = editable_values(changes).map(|(key, value)| (key.clone(), value.clone()));
     let edited = parse_changes(&before.collect(), text, &BTreeSet::new()).map_err(usage)?;
     warnings::print_all(&number_warnings(text));
+    // `edited` has only what the user changed. A key that was removed from the file leaves the request; it is not
+    // deleted from the namespace.
     for (key, value) in edited {
         changes.remove(&key);
         changes.extend(value.map(|value| (key.clone(), Change::put(live.own_version(&key), value))));
@@ -300,6 +313,7 @@ async fn to_bodies(live: &EffectiveView, changes: Changes) -> Result<Vec<KeyChan
             operation: change.operation,
             to_version: change.to_version,
             draft: digest,
+            // Every change has been merged with the live version, or is meant to replace it.
             expected_version: Some(live.own_version(&key)),
             ..KeyChangeBody::put_or_delete(key.clone(), change.value.as_ref())
         });

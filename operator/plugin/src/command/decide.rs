@@ -1,6 +1,11 @@
 //! `approve`, `reject`, `publish`, `withdraw` and `undo`: show a request, prompt for confirmation, and submit a review
 //! bound to the digest of exactly what was shown. With Kubernetes the review is written to the object's status, and the
 //! operator relays it to the nodes; in direct mode it is sent straight to the nodes.
+//!
+//! Direct mode means that the plugin talks to the nodes without Kubernetes. `run` chooses the route: `run_on_nodes` for
+//! the nodes, and otherwise `run_request` for a `PublishRequest`, `governance` for a `ConfigNamespace` or
+//! `ConfmanCluster`, and `undo` or `withdraw` for those decisions. *Unknown content* is a part of a request that this
+//! release of the plugin does not know, and so cannot show.
 
 mod carriers;
 mod erasure;
@@ -98,6 +103,7 @@ impl DecisionInput<'_> {
         matches!(self.decision, Decision::Approve | Decision::Publish)
     }
 
+    /// Chooses which comments on the request are shown before the prompt.
     fn comments(&self) -> Comments {
         if self.may_publish() {
             Comments::Latest
@@ -140,6 +146,8 @@ impl DecisionInput<'_> {
 
 pub(super) async fn run(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
     let backend = Backend::for_request(options, input.name).await?;
+    // Two decisions go to the nodes even with Kubernetes, since no object could take the review: any decision on an
+    // erasure (`body_of` recognizes one), and the undo of a request that never had an object, such as an activation.
     if let Some(name) = input.name
         && let Some((nodes, request)) = Box::pin(backend.find_outside_kubernetes(name)).await?
         && (body_of(&request).is_some() || (input.decision == Decision::Undo && request.object.is_none()))
@@ -204,6 +212,8 @@ async fn check_object(
     let name = object.name_any();
     let unknown_content = Box::pin(unknown::in_object(connection, &name)).await?;
     input.check_showable(&name, &unknown_content)?;
+    // `verify_digest` recomputes the digest from the spec, and fails on a mismatch. Unknown content is part of the
+    // digest, and would cause a false alarm.
     let is_unverifiable = unknown_content.is_empty() && verify_digest(object, namespace)? == DigestCheck::Unverifiable;
     if is_unverifiable && input.decision != Decision::Undo {
         print_notice("The value is in the cluster and not in the object, so its digest was not recomputed.");
@@ -249,6 +259,7 @@ async fn run_on_nodes(
     // Unlike an undo, ending an activation works with a Kubernetes login, and in a namespace that is closed to HTTP.
     let ends_activation = decision == Decision::Undo
         && undo::is_unended_activation(&request)
+        // `object_uid` is set only if the nodes were reached through Kubernetes.
         && (undo_refusal.is_some() || nodes.object_uid.is_some());
 
     let mut view = RequestView::from_response(&request);
@@ -257,6 +268,7 @@ async fn run_on_nodes(
         if let Some(rejection) = undo_refusal.filter(|_| !ends_activation) {
             return Err(FailureKind::Rejected.with_message(format!("{name}: {}", rejection.message)));
         }
+        // Show what the undo does, rather than what the request did.
         view.diff = view.diff.inverse();
     } else if request.state.is_final() {
         return Err(closed_error(&name, &request.state.to_string()));
@@ -267,6 +279,7 @@ async fn run_on_nodes(
         details::print(nodes, &request, input.comments()).await?;
         let diff = review.and_then(|review| review.diff.as_ref());
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
+        // A missing diff counts as truncated, since the reviewer has not seen the values either.
         input.confirm(&name, &digest, diff.is_none_or(|diff| diff.truncated).then_some(hint))?;
     } else if decision != Decision::Withdraw {
         print_effective_changes(&view.diff.effective);
@@ -311,6 +324,8 @@ async fn submit_decision(
     let is_repeated = own.any(|own| own.decision == decision.name() && own.reviewed_digest == digest);
     // An identical review is written again while the request is open, because an approval may have stopped counting. An
     // undo is always written again, because the earlier one may have been rejected.
+    // `steps_before` counts the entries of `status.recorded`, so that the wait below does not take an earlier step for
+    // the answer to this review.
     let steps_before = if is_final(object) && decision != Decision::Undo && is_repeated {
         recorded_step_count(object)
     } else {

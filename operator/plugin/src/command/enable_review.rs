@@ -2,6 +2,11 @@
 //!
 //! The roles are bound before `spec.rootAdmins` changes, so an interrupted run never leaves admins who cannot approve.
 //! Once review is on, a run only brings the roles up to date.
+//!
+//! For example, the owner runs `enable-review --admins ada,bob`. Review stays off until the new admins have approved
+//! that edit, which proves that they can. With `is_immediate`, it turns on without that proof. `home` is a connection
+//! to the Kubernetes namespace of the `ConfmanCluster`, and `teams` are the other namespaces that have a
+//! `ConfigNamespace` of that cluster.
 
 mod admins;
 mod deploys;
@@ -69,6 +74,7 @@ pub(crate) async fn run(connection: &Connection, args: &EnableReview) -> Result<
         admins::check_enough(&desired, &args.admins)?;
         desired.spec.root_admins = admins::listed_with(&desired, &args.admins);
     } else {
+        // Review is on, so only the `RoleBinding`s are updated, and only from a spec that is in effect.
         admins::check_none_is_new(&cluster, &args.admins)?;
         admins::check_in_effect(&cluster)?;
     }
@@ -79,11 +85,13 @@ pub(crate) async fn run(connection: &Connection, args: &EnableReview) -> Result<
     let mut teams: BTreeSet<_> = objects.iter().filter_map(kube::ResourceExt::namespace).collect();
     teams.remove(&home.namespace);
 
+    // These are warnings about the deploys that a protected descendant blocks once review is on.
     let blocked = Box::pin(deploys::describe_blocked(&nodes)).await;
     if owner.is_some() {
         blocked.lines().for_each(print_notice);
         *cluster = Box::pin(turn_on(&home, &desired, &teams, args)).await?;
     } else {
+        // `desired` equals the stored spec here, so without `is_immediate` the cluster itself is not patched.
         Box::pin(write_admins(&home, &desired, &teams, false)).await?;
     }
     write(&(report::render_result(&cluster, &objects) + &blocked))
@@ -152,6 +160,7 @@ async fn write_admins(
             break;
         }
         writes.extend(admins::patch(&current, &desired.spec.root_admins, is_immediate).map(Write::Patch));
+        // `write_all` returns false on a conflict, after which the objects are read again.
         if Box::pin(write_all(home, &writes)).await? {
             return Ok(());
         }
@@ -174,6 +183,7 @@ fn inspect_cluster(cluster: &ConfmanCluster, generation: Option<i64>, is_immedia
         ))));
     }
     let pending = current("GovernancePending");
+    // The edit awaits the new admins, so this run is done. The message is empty, since `run` prints the result.
     if !is_immediate && pending.is_some() && state.review_reason().is_some() {
         return ControlFlow::Break(Ok(String::new()));
     }

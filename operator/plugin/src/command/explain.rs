@@ -1,4 +1,7 @@
 //! `explain`: says why a request is not published, and who can unblock it.
+//!
+//! There are two sources. `build_explanation` reads the status of a `PublishRequest`, and `explain_response` reads the
+//! nodes' view of a request, which is used without Kubernetes or without an object. A new case usually belongs in both.
 
 mod unreviewed;
 
@@ -55,6 +58,7 @@ struct Explanation {
 pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure> {
     let name = args.name.as_deref();
     let backend = Backend::for_request(options, name).await?;
+    // This finds a request that has no object under this name, such as an erasure or one whose object was deleted.
     let pruned = match name {
         Some(name) => Box::pin(backend.find_outside_kubernetes(name)).await?,
         None => None,
@@ -63,6 +67,8 @@ pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure
         Some((nodes, request)) => FoundRequest::OnNodes(nodes, Box::new(request.clone())),
         None => backend.find_request(name).await?,
     };
+    // `waits` says what a published change still waits for in its rollout. `way_out` is advice for a request that
+    // awaits review although its namespace requires no approval.
     let (mut explanation, waits, way_out) = match found {
         FoundRequest::Object(connection, object) => (
             build_explanation(&object),
@@ -115,10 +121,12 @@ fn explain_response(request: &PublishRequestView, later_name: Option<&str>) -> E
 
 const AWAITS_MACHINE: &str = "Only a machine's approval is missing. Check that its program is running.";
 
+/// Returns `Explanation::next` for the nodes' view. `later_name` is the name of the revision that replaced `request`.
 fn next_step(request: &PublishRequestView, later_name: Option<&str>) -> String {
     let name = request.name();
     let has_failed = matches!(request.state, Rejected | Withdrawn | Superseded) || outdated_reason(request).is_some();
     let review = request.review.as_ref();
+    // Enough people have approved, although an approver rule may still need a machine.
     let has_people =
         review.is_some_and(|review| review.approvals_counted.len() >= usize::from(review.approvals_needed));
     match &request.revised_by {
@@ -126,6 +134,7 @@ fn next_step(request: &PublishRequestView, later_name: Option<&str>) -> String {
             "It has a later revision: {KUBECTL_CONFMAN} explain {}",
             request_name(later, later_name)
         ),
+        // A request without keys, such as a governance change, cannot be amended.
         None if has_failed && request.key_changes().is_empty() => "Ask for the change again.".to_owned(),
         None if has_failed => amend_advice(name),
         None if has_people && ApprovalDetails::from_response(request).lacks_only_machines() => {
@@ -133,6 +142,7 @@ fn next_step(request: &PublishRequestView, later_name: Option<&str>) -> String {
         }
         None if request.state == PendingReview => format!("A reviewer: {KUBECTL_CONFMAN} approve {name}"),
         None => {
+            // The first action that takes a published change back, such as an undo or a revert, is the quickest.
             let way_back = request.actions.iter().find(|open| open.action.is_way_back());
             way_back
                 .map(|open| actions::describe(open, false).trim_end().to_owned())
@@ -147,6 +157,9 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
     let stalled = stalled_message(&status);
     let is_unreviewed = status.required_approvals == Some(0);
 
+    // The first matching arm wins. The state is `None` until the nodes have accepted the request. `stalled` is the
+    // message of the condition `Stalled`, whose meaning depends on the state: for a published request, it describes the
+    // undo.
     let (why, next) = match (state(object), stalled) {
         (Some(PendingReview), _) => explain_pending(object, &status),
         (Some(Approved), _) if outdated_message(&status).is_some() => explain_pending(object, &status),
@@ -236,6 +249,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
     }
 }
 
+/// An undo by the operator is an automatic one, so the change itself may not have been at fault.
 fn advise_after_undo(name: &str, status: &PublishRequestStatus) -> String {
     let operator = Principal::operator().to_string();
     if status.undone.as_ref().is_some_and(|undone| undone.by == operator) {
@@ -245,6 +259,7 @@ fn advise_after_undo(name: &str, status: &PublishRequestStatus) -> String {
     }
 }
 
+/// Says what can be done about an approved request that waits for its `publishAt` or the end of a freeze.
 fn explain_held(object: &PublishRequest, status: &PublishRequestStatus) -> String {
     let (name, plugin) = (object.name_any(), prefix_for_other_user(object));
     let cancel = format!("To cancel it, {}: {plugin} withdraw {name}", requester(object));

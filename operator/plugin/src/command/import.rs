@@ -1,4 +1,9 @@
 //! `import`: submits the keys of a file, a directory or a `ConfigMap` as one request.
+//!
+//! `run` reads the files, compares them with the permanent values (the live ones without temporary changes), prints the
+//! diff and submits it. A *skipped* key is one that the sources have but the importer left out, such as a credential;
+//! it is neither written nor deleted. A `ConfigMap` that this namespace has adopted, or projects and has paused, is
+//! read through `adopted`, which extracts the edit that is not published yet.
 
 mod adopted;
 mod rebase;
@@ -81,6 +86,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         Some(edit) => (edit.import(&args.files, &args.name)?, SkippedFiles::default()),
         None => args.files.import(options).await?,
     };
+    // An edit that is not complete has only the changed files, and `--prune` then spares the other keys anyway.
     if args.prune && adopted.is_none_or(AdoptedEdit::is_complete) && imported.entries.is_empty() {
         return Err(FailureKind::Usage.with_message(format!(
             "there are no keys to import, so --prune would delete all keys.\nTo empty the whole namespace:\n  \
@@ -100,6 +106,8 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     })?;
 
     if let Some(edit) = adopted {
+        // This merges the edit into the permanent values, so that it neither reverts a hotfix nor keeps a temporary
+        // change.
         Box::pin(edit.rebase(&view, &mut imported)).await?;
     }
     keep_skipped_keys(&view, &skipped, args.prune, &mut imported)?;
@@ -218,6 +226,7 @@ async fn plan_changes(
     adopted: Option<&AdoptedEdit>,
 ) -> Result<Option<Changes>, Failure> {
     view.print_temporary_keys();
+    // This moves each placeholder that would replace a real credential from `imported.entries` to `imported.skipped`.
     print_messages(&imported.keep_live_credentials(|key| {
         let live = view.values.get(key)?;
         Some((parse_live_value(live).ok()?, live.sensitive))
@@ -226,6 +235,8 @@ async fn plan_changes(
     let live = |key: &ConfigKey| view.own_value(key).map(parse_live_value).transpose();
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
+        // An unchanged key is left out, unless the request is scheduled or on standby, or the live value expires. It is
+        // then submitted with the live value, which keeps its type.
         let same = live(key)?.filter(|live| is_unchanged(live, entry));
         if same.is_none() || !view.own_value(key).is_some_and(|own| args.change_set.may_skip(own)) {
             changes.insert(key.clone(), Some(same.unwrap_or_else(|| entry.value.clone())));
@@ -281,6 +292,7 @@ async fn plan_changes(
     let is_submitted = !args.dry_run && !changes.is_empty();
     // Preview the inherited values only in a dry run; a submitted request reports them itself.
     let mut effective = Vec::new();
+    // A refusal is returned only at the end, so that the diff is still printed.
     let mut refusal = None;
     if args.dry_run && !listed.is_empty() {
         match dry_run(backend, &args.change_set, view, &listed).await {
@@ -293,6 +305,7 @@ async fn plan_changes(
     if !options.output.is_machine_readable() {
         write(&(colorize_diff(&diff) + &format_effective_changes(&effective)))?;
     } else if !is_submitted {
+        // A submission prints the request as JSON or YAML itself.
         let summary = json!({"namespace": view.path, "keys": keys, "diff": diff, "effective": effective});
         options.output.print(&summary, String::new)?;
     }
@@ -312,6 +325,8 @@ async fn plan_changes(
     }
 }
 
+/// Returns the own keys to delete: those that an adopted edit removes, with `prune` all that the sources lack, and
+/// otherwise only the leftover items of lists that the import replaces.
 fn keys_to_delete<'v>(
     view: &'v EffectiveView,
     imported: &ImportResult,
@@ -348,6 +363,7 @@ async fn add_withheld_values<'v>(
 ) -> Result<Vec<&'v ConfigKey>, Failure> {
     let rollout = match view.nodes.client.rollout(&view.path).await {
         Ok(rollout) => rollout,
+        // The namespace has no rollout, or the caller may not read it.
         Err(error) if error.problem().is_some_and(|problem| problem.status < 500) => return Ok(Vec::new()),
         Err(error) => {
             return Err(view
@@ -361,6 +377,8 @@ async fn add_withheld_values<'v>(
     for own in view.own_values().filter(|own| !temporary.contains(&own.key)) {
         let key = &own.key;
         let mut unfinished = rollout.changes.iter().filter(|change| change.namespace == view.path);
+        // Find the newest unfinished change that may have written this key. A key that the import lacks or changes
+        // anyway is not added, nor is a secret, which the request and the diff would show.
         if let Some(newest) =
             unfinished.rfind(|change| change.keys.contains(key) || change.keys.len() >= MAX_ROLLOUT_KEYS)
             && imported.entries.contains_key(key)

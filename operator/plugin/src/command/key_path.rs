@@ -5,6 +5,8 @@
 //!
 //! A *split* is one way to divide the path into a namespace and a key. A *miss* is a failure of the command that may
 //! only mean that it ran with the wrong split.
+//!
+//! The *stored name* of a nested key has `¦` for each slash, so `/shop/db¦url` means `db/url` in `/shop`.
 
 use confman_api::client::ClientError;
 use confman_api::ids::ConfigKey;
@@ -80,6 +82,7 @@ pub(super) async fn run<T>(
     purpose: Purpose,
     command: impl AsyncFn(&Backend, &str) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
+    // A manifest names a `ConfigNamespace`, which only Kubernetes knows.
     let mut backend = if purpose == Purpose::Render {
         Backend::Kubernetes(Box::new(Connection::open(options)?))
     } else {
@@ -89,6 +92,8 @@ pub(super) async fn run<T>(
     let completed = complete_path(&backend, text, purpose)?;
     let text = completed.as_str();
     let paths = stored_paths(text);
+    // `first` is the path to try before any lookup: the split with the longest namespace, or else `text` itself, as for
+    // `/shop/`. It equals `text` unless a nested key had to be assumed.
     let may_be_namespace = text.starts_with('/') && text.ends_with('/');
     let first = match paths.first() {
         Some(path) if !may_be_namespace => path.as_str(),
@@ -120,6 +125,7 @@ pub(super) async fn run<T>(
             }
             Box::pin(command(&backend, path)).await
         }
+        // No split exists. `explain_miss` adds advice to the command's failure, or creates one if it did not run.
         (None, miss) => Err(blame_invalid_namespace(
             text,
             Box::pin(lookup.explain_miss(text, miss)).await,
@@ -162,6 +168,7 @@ pub(super) async fn connect(
     };
     let connect_if_known = async |backend: &Backend, path: &str| -> Result<_, Failure> {
         let (nodes, location) = backend.connect(Some(path)).await?;
+        // A path with one split needs no lookup. Otherwise `NotFound` makes `run` try the other splits.
         if stored_paths(path).len() > 1 && !exists(&nodes, &location, true).await? {
             return Err(FailureKind::NotFound.with_message(format!("{} was not found", location.path())));
         }
@@ -230,6 +237,7 @@ impl Lookup {
     /// Returns the position of the key that is meant. `is_first_as_typed` if the first split needed no guess.
     async fn find(&self, is_first_as_typed: bool) -> Result<Option<usize>, Failure> {
         if !self.purpose.is_change() {
+            // A deleted key has no value to read, but still has a history.
             return self.first_existing(self.purpose == Purpose::ReadHistory).await;
         }
         // A change that failed in a real namespace must not move on to a key of an ancestor.
@@ -239,6 +247,7 @@ impl Lookup {
         {
             return Ok(Some(0));
         }
+        // A key with a value wins over a deleted one, even if its namespace is shorter.
         if let Some(live) = self.first_existing(false).await? {
             return Ok(Some(live));
         }

@@ -1,4 +1,8 @@
 //! `status`: shows what is going on now, cluster health, config namespaces, open requests and unsettled changes.
+//!
+//! Published changes appear in several lists of `ChangeReport`. `now` is the nodes' own list of what needs attention,
+//! such as failures and rollouts. `waiting` has the changes that have not reached all applications, and `expiring` the
+//! temporary ones. Everything from the nodes is optional, so that `status` also works while they are down.
 
 mod direct;
 mod now;
@@ -99,6 +103,8 @@ async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
     }
     let mut open_requests = connection.list_active_requests().await?;
     let changes = Box::pin(collect_changes(connection, &clusters, &namespaces, &open_requests)).await;
+    // `collect_changes` needs the published requests too, so they are dropped only now. Approved standby changes, which
+    // `approved_name` recognizes, have their own list.
     open_requests.retain(|request| !is_final(request) && approved_name(request).is_none());
     if clusters.is_empty() && namespaces.is_empty() {
         return Err(FailureKind::NotFound.with_message(format!(
@@ -154,6 +160,7 @@ async fn collect_changes(
     }
 
     for namespace in namespaces {
+        // The objects' status fills in for the requests that the nodes have not explained.
         let waits = waiting::for_namespace(namespace, requests, &report.waiting);
         report.waiting.extend(waits);
     }
@@ -211,6 +218,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
     };
     let mut items = status.changes.now.clone();
     items.retain(|item| item.kind != NowKind::Deploy || !has_object(item));
+    // `true` selects the suggested commands for Kubernetes.
     parts.extend(now::render(&items, true));
 
     for cluster in &status.clusters {

@@ -1,4 +1,8 @@
 //! `diff -f`: computes the publish requests that applying some manifests would create, and dry-runs them on the nodes.
+//!
+//! Each object gets an `ObjectPlan`. A problem with a manifest goes into its `errors`, and the other objects are still
+//! planned; a `Failure`, such as unreachable nodes, ends the command. The *permanent values* are the live values
+//! without temporary changes, such as an activation. A `ConfigMap` creates no request, and is left to `deploy`.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,9 +51,12 @@ pub(crate) struct ObjectPlan {
     pub(crate) approver_rules: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) pull_request: Option<PullRequestPlan>,
+    /// Whether an admin's approval is needed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) needs_admin: bool,
+    /// The other namespaces whose values change too.
     pub(crate) impact: Option<ImpactView>,
+    /// Why applying the object would be refused or ignored.
     pub(crate) errors: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) warnings: Vec<Warning>,
@@ -149,6 +156,7 @@ pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Resu
 fn parse_strict<K: DeserializeOwned + Serialize>(object: &Value) -> Result<K, String> {
     let typed: K = serde_json::from_value(object.clone()).map_err(|error| error.to_string())?;
     let known = serde_json::to_value(&typed).map_err(|error| error.to_string())?;
+    // An optional field with an empty value may be left out of `known` although it is valid.
     let is_empty = |value: &Value| ["null", "false", "{}", "[]", "\"\""].contains(&value.to_string().as_str());
     let mut fields = object["spec"].as_object().into_iter().flatten();
     match fields.find(|(name, value)| known["spec"].get(name.as_str()).is_none() && !is_empty(value)) {
@@ -177,6 +185,7 @@ async fn request_for_manifest(
                 Ok(()) => Ok(Some(spec)),
                 Err(error) => Err(error.to_string()),
             },
+            // The same request exists already, so applying it changes nothing.
             Some(stored) if to_request_spec(&stored.spec).as_ref() == Ok(&spec) => Ok(None),
             Some(_) => {
                 Err("spec is immutable; give the request a new name, or keep the value in a ConfigSet".to_owned())
@@ -186,6 +195,7 @@ async fn request_for_manifest(
 
     let stored = connection.find::<ConfigSet>(&planned.name).await?;
     Ok(parse_strict::<ConfigSet>(object).and_then(|set| {
+        // This is the rule by which admission decides whether a write is a new edit. The empty string is the user name.
         let written = config_set::classify_write(stored.as_ref(), &set, "", now).map_err(|error| error.to_string())?;
         let spec = match written {
             WriteEffect::Edit(spec) => {
@@ -209,6 +219,7 @@ async fn request_for_manifest(
             WriteEffect::Unchanged => {
                 let note = "The cluster has these values in its spec already, so applying it creates no request.";
                 planned.notes.push(note.to_owned());
+                // The stored spec may not be published, so its difference from the live values is still shown.
                 Some(config_set::implied_request_spec(stored.as_ref(), &set.spec, now))
                     .filter(|spec| !spec.changes.is_empty())
             }
@@ -217,6 +228,7 @@ async fn request_for_manifest(
     }))
 }
 
+/// Fills `planned` from a dry run of `spec`. `objects` are all the manifests, which may bring the `ConfigNamespace`.
 async fn dry_run(
     connection: &Connection,
     spec: &RequestSpec,
@@ -269,6 +281,7 @@ async fn dry_run(
         Ok(None) => {}
         Err(error) => {
             let failure = nodes.to_failure(&what, &error);
+            // A rejected change or a missing namespace is an error of this object. Any other failure ends the command.
             let missing = (failure.kind == FailureKind::NotFound).then(|| vec![failure.message.clone()]);
             planned.errors = rejection_reasons(&error).or(missing).ok_or(failure)?;
         }
@@ -319,6 +332,7 @@ async fn plan_pull_request(
     Ok(source.map(|source| PullRequestPlan::new(source, request.required_approvals, is_machine)))
 }
 
+/// Copies the result of a dry run, `request`, into `planned`. It stays without a diff if nothing would change.
 fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut ObjectPlan) {
     let in_set = request.changes.iter().filter(|change| change.sensitive);
     let single = request.key.iter().filter(|_| request.sensitive);
@@ -333,6 +347,7 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
         }
     }
 
+    // Applying the object changes nothing, so earlier notes about its effect do not apply.
     if request.state == RequestState::Published || has_only_permanent_values(&request, spec) {
         planned.notes.clear();
         return;

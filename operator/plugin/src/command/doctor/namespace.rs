@@ -3,6 +3,10 @@
 //!
 //! They only warn: scripts take the exit code of `doctor` to mean that the installation works. The exception is a
 //! disconnected workload, which no kill switch would reach.
+//!
+//! Each `check_` function for one object looks for one kind of obstacle. `check_status` reports any stall that the
+//! others do not explain. A *hold* keeps `ConfigMap`s as they are after a restore, and a *move* takes an onboarded
+//! workload to a new path.
 
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, Projection};
@@ -62,10 +66,13 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
 
     let mut findings = Vec::new();
     for object in &objects {
+        // An object may refer to another `ConfmanCluster` than the one that `doctor` has selected.
         let cluster = cluster.filter(|cluster| refers_to(object, cluster));
         findings.extend(check_delegation(object, cluster));
         findings.extend(check_stamp(object, cluster));
         findings.extend(check_status(object));
+        // The new path of an unfinished move also lacks its rollout, but needs other advice than an unfinished
+        // onboarding.
         findings.extend(check_move(object).or_else(|| check_switch(object, cluster)));
         findings.extend(check_drift(object));
         findings.extend(check_values(object));
@@ -98,12 +105,16 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
     findings
 }
 
-/// `cluster` is `None` if the caller cannot read it.
+/// Warns if the cluster's spec lacks the delegation of the path, or the nodes have refused the object for lack of it.
+///
+/// `cluster` is `None` if the caller cannot read it, or the object refers to another.
 fn check_delegation(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Option<Finding> {
     let (namespace, path) = (object.namespace()?, NamespacePath::parse(&object.spec.path).ok()?);
     let stalled = find_true(object.governance_state().conditions, "Stalled");
     let is_refused = stalled.is_some_and(|stalled| stalled.reason == "NotDelegated");
+    // `missing` is the patch that would add the delegation to the cluster's spec.
     let missing = cluster.and_then(|cluster| delegation::patch(cluster, &namespace, &path));
+    // Without `clusterRef.namespace`, the object is in the cluster's own namespace, which needs no delegation.
     let (home, name) = (
         object.spec.cluster_ref.namespace.as_ref()?,
         &object.spec.cluster_ref.name,
@@ -129,6 +140,7 @@ fn check_delegation(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) 
     Some(Finding::warning("delegation", format!("{path} is not delegated to {namespace}")).with_fix(fix))
 }
 
+/// Warns if the nodes have refused the governance stamp, which names the spec's author, or may do so next.
 fn check_stamp(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Option<Finding> {
     let (name, stalled) = (
         object.name_any(),
@@ -156,12 +168,14 @@ fn check_stamp(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Op
 
 fn check_status(object: &ConfigNamespace) -> Option<Finding> {
     let (namespace, name, state) = (object.namespace()?, object.name_any(), object.governance_state());
+    // A pending change with a `hold_reason` is approved already, and waits for the end of a freeze.
     if let Some(pending) = state.pending.filter(|_| state.hold_reason().is_none()) {
         let message = format!("ConfigNamespace {name} awaits approval: {}", pending.loosens);
         let fix = format!("another admin runs: kubectl confman -n {namespace} approve namespace/{name}");
         return Some(Finding::warning("governance", message).with_fix(fix));
     }
     let stalled = find_true(state.conditions, "Stalled")?;
+    // `check_delegation`, `check` and `check_stamp` report these with a fix.
     let is_reported = matches!(stalled.reason.as_str(), "NotDelegated" | "Held") || stamp::is_refused(object);
     let message = format!(
         "ConfigNamespace {name} is stalled ({}): {}",
@@ -198,11 +212,14 @@ fn check_switch(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> O
     // While `offboard` awaits its approval, only the status has the rollout.
     let is_leaving =
         object.spec.rollout.is_none() && object.status.as_ref().is_some_and(|status| status.rollout.is_some());
+    // A restart stage in `spec.rollout` covers the projections that have no rollout of their own.
     if is_leaving || has_restart_stage(&object.spec) {
         return None;
     }
     let (namespace, name) = (object.namespace()?, projection_name(&object.name_any()));
     let is_adopted = |projection: &Projection| projection.folder.as_ref() == Some(&projection.config_map_name);
+    // Only the projections that `onboard` creates count: `NAME-live`, and those whose folder is named after the
+    // `ConfigMap`.
     let mut unstaged = object.spec.projections.iter().filter(|it| it.rollout.is_none());
     let projection = unstaged.find(|it| it.config_map_name == name || is_adopted(it))?;
     let name = &projection.config_map_name;

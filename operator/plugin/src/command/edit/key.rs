@@ -32,6 +32,7 @@ pub(super) async fn find(options: &Options, text: &str) -> Result<(Backend, Opti
         };
         let found = Box::pin(nodes.client.get_effective_value(&location.namespace, key)).await;
         match found {
+            // `key_path::run` may call this again with another way to divide `text` into a namespace and a key.
             Ok(Some(_)) if path == text => Ok((backend.clone(), Some(location))),
             // Unlike the namespace that was tried first, this one may take its requests through Kubernetes.
             Ok(Some(_)) => Ok((Backend::select(options, Target::Location(path)).await?, Some(location))),
@@ -51,6 +52,8 @@ fn missing(location: &ConfigLocation) -> Failure {
     ))
 }
 
+/// Lets the user edit the key at `location`, and submits the result. `base` is always the view that `value` is based
+/// on.
 pub(super) async fn edit(
     options: &Options,
     backend: &Backend,
@@ -74,6 +77,7 @@ pub(super) async fn edit(
         print_notice("nothing was changed");
         return Ok(());
     }
+    // The key can change again while the user resolves a conflict, so this repeats until a merge is clean.
     loop {
         let live = Box::pin(backend.read_to_change(namespace, args.wait)).await?;
         let conflict = Box::pin(merge_with_live(&base, &live, key, &mut value)).await?;
@@ -146,12 +150,15 @@ async fn merge_with_live(
     key: &ConfigKey,
     value: &mut Option<ConfigValue>,
 ) -> Result<Option<Conflict>, Failure> {
+    // The key was inherited and still is, but its value has changed. Its versions are then those of the ancestor, so
+    // the merge happens there.
     if let Some((old, new)) = base.values.get(key).zip(live.values.get(key))
         && old.origin != live.path
         && new.origin != live.path
         && old.digest != new.digest
     {
         let ancestor = Box::pin(EffectiveView::from_nodes(&live.nodes, new.origin.clone())).await?;
+        // Version 0 means no earlier value: the ancestor that has the key now is another one.
         let version = if old.origin == new.origin { old.version } else { 0 };
         return merge::onto_live(&ancestor, key, version, value).await;
     }

@@ -53,12 +53,15 @@ impl Source {
     }
 }
 
+/// The unpublished edit of a projected `ConfigMap`. `import.rs` calls `import`, then `rebase`, then `deletes`.
 pub(super) struct AdoptedEdit {
     projection: Projection,
     /// The entries to submit.
     content: ConfigMap,
+    /// The `ConfigMap` as it is in Kubernetes, with the annotations that record its last deploy.
     stored: Box<ConfigMap>,
     source: Source,
+    /// The keys of the files that the manifest removes. They are deleted even without `--prune`.
     removed: BTreeSet<ConfigKey>,
     /// The keys that the ignored edit changes, but whose new value is binary or too large for admission to keep.
     unrecorded: Vec<ConfigKey>,
@@ -88,6 +91,7 @@ impl AdoptedEdit {
         Box::pin(Self::find_paused(&connection, map, namespace)).await
     }
 
+    /// Handles a paused projection that is not adopted. Its writer is the `ConfigNamespace` that last filled it.
     async fn find_paused(connection: &Connection, map: ConfigMap, namespace: &str) -> Result<Option<Self>, Failure> {
         let name = map.name_any();
         let marks = Marks::of(&map.metadata);
@@ -103,6 +107,7 @@ impl AdoptedEdit {
         {
             let store = Store::from_view(&Box::pin(EffectiveView::read(connection, owner)).await?)?;
             let mut edit = Self::new(&map, found)?;
+            // This works out which changes of keys would make the projection produce the present content.
             let planned = plan(&store, &object.spec.projections, &[], vec![(found, map)])?;
             for warning in planned.warnings {
                 print_notice(&sanitize(&format!("warning: {warning}")));
@@ -129,6 +134,7 @@ impl AdoptedEdit {
         }
         for (file, change) in adoption::ignored_changes(&map.metadata) {
             let key = projection::key_of(projection, &file)?;
+            // Admission records the new text, or only a digest if it cannot keep that, or neither for a removed file.
             if let Some(text) = change.text {
                 edit.content.data.get_or_insert_default().insert(file, text);
             } else if change.digest.is_some() {
@@ -161,6 +167,8 @@ impl AdoptedEdit {
             ))
         })?;
         self.content = manifests::to_config_map(&found)?;
+        // The merged content only tells which files change. `content` keeps the manifest's own text, since `rebase`
+        // merges that into the permanent values.
         let merged = adoption::preview_deploy(&self.stored, &self.content).map;
         let changed = manifests::changed_files(&self.stored, &merged);
         let remaining = adoption::entries(&merged);
@@ -239,6 +247,8 @@ impl AdoptedEdit {
         for (key, value) in written.filter(|(key, _)| !checked.skipped.contains(*key)) {
             let entry = Entry {
                 value: value.clone(),
+                // The value has its type already. A typed format keeps `is_unchanged` from equating a text with a
+                // number.
                 format: Format::Json,
                 is_credential: checked.entries.get(key).is_some_and(|entry| entry.is_credential),
             };

@@ -1,4 +1,8 @@
 //! Computes the changes that an offboarding still has to make. It does no I/O.
+//!
+//! The functions follow the steps in the header of `offboard.rs`: `remove_safeguards`, then `revoke_roles` and
+//! `stop_deploys`, then `delete_objects`, and last `cleanup`. Each returns `None` or nothing once its step is done. A
+//! *neighbour* is another `ConfigNamespace` in the same Kubernetes namespace, which still needs what the two share.
 
 use confman_api::ids::NamespacePath;
 use confman_api::principal::Principal;
@@ -80,6 +84,7 @@ pub(super) fn remove_safeguards(object: &ConfigNamespace) -> Option<JsonPatch> {
         ("/spec/watch", spec.watch.is_some()),
         (
             "/spec/deletionPolicy",
+            // Otherwise deleting the `ConfigNamespace` would also delete its projected `ConfigMap`s.
             spec.deletion_policy == Some(DeletionPolicy::Delete),
         ),
     ] {
@@ -130,6 +135,7 @@ fn remove_auto_undo(workflow: &Workflow) -> Option<Value> {
     (workflow.auto_undo == Some(true)).then(|| remove("/spec/workflow/autoUndo"))
 }
 
+/// Returns why `revoke_roles` must leave the roles alone, if anything else depends on them.
 pub(super) fn reason_to_keep_roles(state: &State) -> Option<&'static str> {
     let spec = &state.config_namespace.as_ref()?.spec;
     if state.stored.has_descendants {
@@ -153,6 +159,7 @@ pub(super) fn revoke_roles(state: &State, object: &ConfigNamespace) -> Option<Js
     let users: Vec<_> = bound.map(|it| Principal::user(&it.name).to_string()).collect();
     let mut kept = granted.clone();
     for subjects in [&mut kept.editor, &mut kept.publisher, &mut kept.admin] {
+        // Kubernetes' own groups, such as `system:serviceaccounts`, have machines among their members.
         subjects.retain(|subject| !subject.starts_with("group:") || subject.starts_with("group:system:"));
         subjects.retain(|subject| !users.contains(subject));
     }
@@ -180,6 +187,7 @@ pub(super) fn delete_objects(state: &State) -> Vec<Deletion> {
         let mut owners = maps.flat_map(ConfigMap::owner_references);
         let mut deletion = Deletion::of(object);
         // The operator would put back an owner reference that was removed beforehand.
+        // Orphaning keeps the garbage collector from deleting the `ConfigMap`s that the object owns.
         if state.used_ca().is_some() || owners.any(|owner| owner.kind == "ConfigNamespace") {
             deletion.params.propagation_policy = Some(PropagationPolicy::Orphan);
         }
@@ -192,6 +200,8 @@ fn is_live(object: &impl Resource) -> bool {
     object.meta().deletion_timestamp.is_none()
 }
 
+/// Plans the removal of what onboarding added. A copy that a pod or workload still refers to stays. So do the CA, the
+/// namespace label and the shared `RoleBinding`s while there is a neighbour.
 pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
     let mut cleanup = Cleanup::default();
     let ca_copies = state.ca_copies.iter().filter(|_| state.neighbours.is_empty());
@@ -201,6 +211,7 @@ pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
         }
     }
     let roles = team.role_names();
+    // `onboard` names each of these bindings after its `Role`.
     let own_bindings = state
         .bindings
         .iter()
@@ -230,6 +241,7 @@ pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
     cleanup
 }
 
+/// Whether `binding` has a role and a name that `onboard` uses. A binding with any other name is the team's own.
 fn is_from_onboarding(binding: &RoleBinding) -> bool {
     let mut roles = vec![PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE, DEPLOYS_ROLE];
     roles.extend(TEAM_ROLES.map(|(_, role)| role));
@@ -238,10 +250,12 @@ fn is_from_onboarding(binding: &RoleBinding) -> bool {
     role.kind == "ClusterRole" && names.contains(&binding.name_any()) && roles.contains(&role.name.as_str())
 }
 
+/// Returns the patch that makes `map` a plain `ConfigMap` again, without Confman's marks or owner reference.
 fn release(map: &ConfigMap) -> Option<JsonPatch> {
     let mut metadata = map.metadata.clone();
     adoption::release(&mut metadata);
     let mut operations = Vec::new();
+    // Otherwise the deployer's next server-side apply would conflict with the field managers of earlier updates.
     if adoption::disown_content(&mut metadata) {
         operations.push(add("/metadata/managedFields", metadata.managed_fields));
     }

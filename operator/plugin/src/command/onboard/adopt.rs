@@ -7,6 +7,10 @@
 //! A folder is a prefix of nested keys: the file `app.yaml` of `ConfigMap` `web` becomes the key `web/app.yaml`. A
 //! `ConfigMap` consents to its adoption with an annotation that names the `ConfigNamespace`. If a path above has
 //! adopted the workload already, `transfer` moves it instead.
+//!
+//! The functions add to the phases of `Plan`: `setup` is written at once, `repairs` once the projections are in effect,
+//! `switch` once the values are published, and `cleanup` last. `plan.adoptions` collects the projections of the chosen
+//! `ConfigMap`s, and most later steps read it, so their order matters.
 
 mod access;
 mod capacity;
@@ -66,6 +70,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
         let names: Vec<_> = chosen.copied().map(ConfigMap::name_any).collect();
         plan.notes.extend(restarts::check_reload(input, workload, &names)?);
     }
+    // A connected `ConfigMap` may be a plain projection such as `NAME-live`, which is no adoption.
     for map in &selection.connected {
         if Marks::of(&map.metadata).is_adopted() {
             plan.adoptions.extend(state.projection(&map.name_any()).cloned());
@@ -76,6 +81,8 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
         plan.adoptions.push(values::folder_projection(&name)?);
         plan.awaited_maps.push(name);
     }
+    // `joining` has the `ConfigMap`s that need the consent annotation. A stale one is adopted too, unless `NAME-live`
+    // has a rollout of its own; the workload is then pointed back at `NAME-live` instead.
     let mut joining = selection.new.clone();
     if reconnect::has_legacy_rollout(input, state) {
         reconnect::point_back(input, state, workload, &selection.stale, plan)?;
@@ -89,11 +96,15 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
         readopt::take_over(input, state, map, plan)?;
     }
     joining.extend_from_slice(&selection.released);
+    // `plan.adoptions` is complete now. This sets `acceptDeploys` in it, which `plan.deployed_maps` reads from here on.
     deploys::mark_projections(input, state, plan)?;
     // The consent comes first, since a projection stalls on a ConfigMap without it.
     plan_consent(input, state, &joining, plan);
     let declared = plan_config_namespace(input, state, selection.restores_projection, plan)?;
+    // This adds a `Role` that lets the team read the adopted `ConfigMap`s.
     access::grant(input, state, &declared, plan)?;
+    // The content of a new `ConfigMap` is published by a plain request if it accepts deploys, and otherwise by a
+    // `ConfigSet`.
     let accepting = plan.deployed_maps();
     let (deployed, reviewed): (Vec<&ConfigMap>, Vec<&ConfigMap>) = selection
         .new
@@ -103,11 +114,14 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
     first_values::extend_plan(input, state, &deployed, plan)?;
     let sets = values::desired(input, state, workload, &reviewed, &mut plan.notes)?;
 
+    // `declared` is the `ConfigNamespace` after the setup, and `with_rollout` after the switch. `add_manifest` prints
+    // whichever is safe to apply now.
     let mut with_rollout = declared.clone();
     let undo = rollout::join(input, state, workload, &mut with_rollout, plan)?;
     plan.add_manifest(&declared, &with_rollout);
     for set in sets {
         plan.setup.extend(Write::between(state.stored_set(&set), &set));
+        // `None` means that deploys own all keys of the set, so it is retired and gets no manifest.
         let Some(mut finished) = deploys::hand_over_keys(&set, plan)? else {
             continue;
         };
@@ -176,14 +190,18 @@ fn plan_config_namespace(
     for projection in &plan.adoptions {
         add_projection(input, &mut desired.spec.projections, projection)?;
     }
+    // `fresh` has only what the arguments ask for. If `desired` differs, the object has settings that this run did not
+    // choose, which `checks::renew_stamp` must not submit in the user's name.
     let mut fresh = config_namespace::desired(input, None, None, restores_projection)?;
     fresh.spec.projections.extend_from_slice(&plan.adoptions);
+    // A new path may get `protectInherited: false`, so that it does not block the deploys to a path above.
     inheritance::let_deploys_pass(input, state, &mut desired, &mut fresh, &mut plan.notes);
     plan.has_other_settings = desired.spec != fresh.spec;
     plan.setup.extend(Write::between(existing, &desired));
     Ok(desired)
 }
 
+/// Adds `wanted` to `projections`. An existing one may differ only in `acceptDeploys`, which is updated.
 fn add_projection(input: &Input, projections: &mut Vec<Projection>, wanted: &Projection) -> Result<(), Failure> {
     let (owner, name) = (&input.name, &wanted.config_map_name);
     if let Some(existing) = projections.iter_mut().find(|it| it.config_map_name == *name) {

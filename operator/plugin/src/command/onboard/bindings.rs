@@ -1,4 +1,7 @@
 //! Plans the `RoleBinding`s of the team, its deployer, the operator and admission. Each is named after its role.
+//!
+//! The *deployer* is the `ServiceAccount` of Argo CD or Flux that `--gitops` names. Subjects are only ever added, since
+//! several teams can share a Kubernetes namespace, and so these bindings.
 
 use confman_api::access::Role;
 use confman_api::principal::{Principal, PrincipalKind};
@@ -24,6 +27,9 @@ pub(super) fn canary_roles(input: &Input) -> &'static [&'static str] {
 }
 
 /// Returns the `ClusterRole`s to bind, each with the subjects to add. The second admin binds nothing.
+///
+/// `needed` has the roles that this workload's canary and deploys need. A role without subjects is listed too, because
+/// `observe` uses this list to find the existing bindings.
 pub(super) fn subjects_by_role(input: &Input, needed: &[&str]) -> Vec<(&'static str, Vec<Subject>)> {
     if input.args.approve {
         return Vec::new();
@@ -33,12 +39,15 @@ pub(super) fn subjects_by_role(input: &Input, needed: &[&str]) -> Vec<(&'static 
         holders.map(|(_, member)| subject(member))
     };
     let operator = service_account(&input.operator_namespace, OPERATOR);
+    // A member gets the `ClusterRole` of each Confman role up to their own. The deployer never gets the reviewer's.
     let team = TEAM_ROLES.map(|(minimum, role)| {
         let deployer = input.args.gitops.as_ref().filter(|_| minimum != Role::Publisher);
         let deployer = deployer.map(|it| service_account(&it.namespace, &it.name));
         (role, members(minimum).chain(deployer).collect::<Vec<_>>())
     });
     let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE].map(|role| {
+        // Setting up a team always lets the operator write projections and run rollouts. It may evict pods only if a
+        // canary needs that.
         let is_needed = needed.contains(&role) || (role != EVICT_ROLE && input.args.binds_roles());
         let is_bound = is_needed && input.args.binds_operator(&input.admin_paths);
         (role, Vec::from_iter(is_bound.then(|| operator.clone())))

@@ -1,6 +1,9 @@
 //! Plans the `ConfigSet`. It gains the keys that it lacks, and a value that it has is never changed.
 //!
 //! Every edit requests the whole spec, so one that has drifted is left alone, and new keys go to another.
+//!
+//! A set *lists* a key if its spec has it. It has *drifted* if a listed value was changed outside it, as by a hotfix.
+//! The team's sets are named `NAME`, `NAME-2` and so on, which `Input::fills` recognizes.
 
 use std::collections::BTreeMap;
 
@@ -53,6 +56,7 @@ pub(super) fn desired(
 
     let has_new_keys = sources.entries.keys().any(|key| !listed.contains_key(*key));
     let first = state.config_set.as_ref();
+    // Without new keys nothing is edited, so even a drifted first set will do, and no empty one is created.
     let mut set = if let Some(stored) = usable.or(first.filter(|_| !has_new_keys)) {
         stored.clone()
     } else {
@@ -85,6 +89,7 @@ pub(super) fn desired(
             .collect();
         require_no_other_change(input, &set)?;
         require_same_live_values(input, &set.spec, &listed)?;
+        // The projection exists already, so other workloads of the team may use it.
         if state.config_set.is_some() && state.config_maps.contains_key(&input.projection_name()) {
             notes.push(format!(
                 "the workloads that use ConfigMap {} restart too; a path below {} would keep the values apart. Those \
@@ -106,6 +111,7 @@ pub(super) fn has_drifted(input: &Input, set: &ConfigSet) -> Result<bool, Failur
     let differs = listed
         .iter()
         .any(|(key, value)| input.live_digests.get(key).is_some_and(|live| *live != value.digest()));
+    // A difference is no drift while the set's own edit awaits publishing.
     Ok(!drifted_keys(set).is_empty() || (differs && unpublished_author(set).is_none()))
 }
 
@@ -130,6 +136,7 @@ pub(super) fn unused_name(input: &Input, state: &State, planned: &[String]) -> S
     name
 }
 
+/// Returns a new `ConfigSet` without values. It prunes only if the team's sets list every live key of the path.
 pub(super) fn empty(input: &Input, state: &State, name: &str, notes: &mut Vec<String>) -> ConfigSet {
     // The new set may continue a deleted one, and onboarding must delete nothing.
     let specs = state
@@ -177,6 +184,7 @@ pub(super) fn finish(
     undo: Undo,
     notes: &mut Vec<String>,
 ) -> Option<JsonPatch> {
+    // Editing a drifted set would request its old values.
     if !drifted_keys(set).is_empty() {
         return None;
     }
@@ -233,6 +241,7 @@ fn require_same_values(
     let projected = state.config_maps.get(&input.projection_name());
     let projected = projected.map(adoption::entries).unwrap_or_default();
     let differing = sources.entries.iter().filter_map(|(key, (bytes, map))| {
+        // A key is compared with the set that lists it. If none does, or it has drifted, the projected value counts.
         let is_current = !state
             .config_sets()
             .any(|(set, _)| input.fills(set) && drifted_keys(set).iter().any(|it| it == *key));
@@ -264,6 +273,7 @@ pub(super) fn require_same_live_values(
 
 /// Fails if an edit would also request something else, since every edit requests the whole spec.
 pub(super) fn require_no_other_change(input: &Input, set: &ConfigSet) -> Result<(), Failure> {
+    // A new set has no status, and no earlier edit.
     if set.status.is_none() {
         return Ok(());
     }
@@ -290,6 +300,7 @@ pub(super) fn refuse_differences(input: &Input, differing: impl Iterator<Item = 
     )))
 }
 
+/// Runs the checks of `import` on `files`, such as for credentials. Errors fail, and other messages become notes.
 pub(super) fn check_entries(input: &Input, files: &[LoadedFile], notes: &mut Vec<String>) -> Result<(), Failure> {
     let options = Options {
         credentials: input.args.allow_credentials.then_some(CredentialPolicy::Allow),

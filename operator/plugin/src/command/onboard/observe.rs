@@ -1,4 +1,9 @@
 //! Reads what `onboard` plans from.
+//!
+//! `input` runs once, and reads who the user is and what the nodes have. `state` runs before each step, and reads the
+//! Kubernetes objects that change. Several reads tolerate a refusal, because a team that only adds a reader
+//! (`--reader`) and the second admin (`--approve`) have few permissions. A new read that the second admin needs also
+//! belongs in `approvers::read_rules`.
 
 pub(super) mod origin;
 
@@ -141,6 +146,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     require_namespace(connection).await?;
     let user = KubernetesUser::current(connection).await?;
 
+    // Other teams' objects show which paths are taken. A user who cannot list them gets those of this namespace.
     let all = Api::<ConfigNamespace>::all(connection.client.clone());
     let objects = match all.list(&ListParams::default()).await {
         Ok(list) => list.items,
@@ -149,6 +155,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
 
     let reference = cluster_of_reader(connection, args, &objects);
     let cluster = connection.select_cluster(reference.as_ref()).await;
+    // `home` is the Kubernetes namespace and name of the `ConfmanCluster`. A reader's team need not be able to read it.
     let home = match (&cluster, reference) {
         (Ok(cluster), _) => (cluster.namespace().unwrap_or_default(), cluster.name_any()),
         (Err(failure), Some(ClusterRef { name, namespace })) if failure.is_forbidden() => {
@@ -169,6 +176,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
 
     let name = choose_name(args, &connection.namespace, &existing_paths)?;
     let owner = Some((connection.namespace.clone(), name.clone()));
+    // Whether the team's `ConfigNamespace` exists already.
     let is_declared = existing_paths.iter().any(|it| it.owner == owner);
 
     let is_root_admin = cluster
@@ -177,6 +185,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let is_unreviewed = is_root_admin && !args.approve && cluster.as_ref().is_ok_and(is_review_off);
     let mut admin_paths = Vec::from_iter(is_root_admin.then(NamespacePath::root));
 
+    // These defaults stay if the nodes cannot be read.
     let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));
     let (mut permanent_keys, mut must_protect_inherited, mut deploying_ancestor) = (Vec::new(), false, None);
     let stored = match cluster {
@@ -200,6 +209,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
                 failure.message, args.path
             )));
         }
+        // The limit on undo windows is unknown, so the switch does not turn automatic undo on.
         Err(_) if args.approve => undo_window = None,
         Err(_) => print_notice("note: the nodes cannot be read, so the path may already be in use over HTTP"),
     }
@@ -268,6 +278,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         ..State::default()
     };
 
+    // Only the names of the roles matter here, which are also those of their bindings.
     for (role, _) in bindings::subjects_by_role(input, &[]) {
         match connection.find::<RoleBinding>(role).await {
             Err(failure) if !input.args.binds_roles() && failure.is_forbidden() => {}
@@ -286,6 +297,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         state.consumers.ignore_forbidden();
     }
 
+    // `names` collects the `ConfigMap`s to read: the CA for a reader, and otherwise the workload's and `NAME-live`.
     let mut names = BTreeSet::<String>::new();
     if input.args.reader {
         names.extend(state.connection().and_then(|it| it.ca_config_map.clone()));
@@ -320,6 +332,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         }
     }
 
+    // This comes last, since it looks for an adopting ancestor in `state.ancestors` and `state.config_maps`.
     state.origin = Box::pin(Origin::read(connection, input, &state)).await?.map(Box::new);
     Ok(state)
 }
@@ -382,6 +395,7 @@ async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut S
             .first_requests
             .retain(|it| it.spec.namespace_ref.name == input.name && it.name_any().starts_with(&prefix));
     }
+    // The team was onboarded without `--adopt`, so `reconnect` must find all `ConfigMap`s whose keys have moved.
     if state.projection(&input.projection_name()).is_some() {
         for map in connection.list::<ConfigMap>().await? {
             let name = map.name_any();

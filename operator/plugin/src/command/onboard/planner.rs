@@ -1,4 +1,8 @@
 //! Computes everything that an onboarding still lacks. It does no I/O, and only ever adds to what exists.
+//!
+//! `Plan::setup` gets the writes that are safe at once, such as roles and the `ConfigSet`. `Plan::switch` gets the
+//! patches that must wait for the published values: the workload first, then its `ConfigSet`, then the rollout. A
+//! reader is a workload that reads over HTTP. The *sources* are the `ConfigMap`s that a workload gives up.
 
 use std::collections::BTreeSet;
 
@@ -52,6 +56,7 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     // object has settings that this run did not choose.
     let mut desired = config_namespace::desired(input, existing, subject.as_ref(), moving.is_some())?;
     let mut fresh = config_namespace::desired(input, None, subject.as_ref(), moving.is_some())?;
+    // A new path may get `protectInherited: false`, so that it does not block the deploys to a path above.
     inheritance::let_deploys_pass(input, state, &mut desired, &mut fresh, &mut plan.notes);
     plan.has_other_settings = desired.spec != fresh.spec;
     plan.setup.extend(Write::between(existing, &desired));
@@ -67,6 +72,8 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
 
     let set = config_set::desired(input, state, workload, &sources, &mut plan.notes)?;
     let projected = state.config_maps.get(&input.projection_name());
+    // `keys` are all that `NAME-live` will have. `extra_keys::check` fails if the additional ones would change what the
+    // workload reads.
     let mut keys = listed_keys(&set);
     keys.extend(projected.map(adoption::entries).unwrap_or_default().keys());
     plan.notes.extend(extra_keys::check(
@@ -79,6 +86,8 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
         .extend(switch::patch(input, workload, &sources, &keys, &mut plan.notes)?);
     // A ConfigSet that was deleted after the switch is not created again without values.
     let has_set = state.stored_set(&set).is_some() || !sources.maps.is_empty();
+    // `set` and `desired` are the objects after the setup, and `finished_set` and `with_rollout` after the switch.
+    // `add_manifest` prints whichever is safe to apply now.
     let mut finished_set = set.clone();
     let auto_undo = undo::choose(input, state, &desired, workload, canary, &mut plan.notes);
     if has_set {
@@ -182,11 +191,13 @@ fn plan_rollout(
     let patch = match canary {
         Canary::Present => None,
         Canary::Planned => canary::add_to_rollout(input, &mut object, workload.reference(), auto_undo)?,
+        // Without a place in `spec.rollout`, the workload joins the projection's own rollout.
         Canary::Unavailable => {
             config_namespace::legacy_add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
         }
     };
     if let Some(patch) = patch {
+        // It stays out if a restart means downtime. `true` says that this is the workload on the command line.
         if !restarts::may_join(input, workload, true, &plan.sources, &mut plan.notes) {
             plan.left_out.push(workload.reference());
             return Ok(desired.clone());
@@ -224,6 +235,7 @@ fn find_sources<'s>(
         )));
     }
     let mut used = references.iter().map(|reference| &reference.name);
+    // A workload that is switched already has no sources left, but may still lack its opt-in or its rollout.
     if !sources.maps.is_empty() || (state.config_maps.contains_key(&target) && used.clone().any(|it| *it == target)) {
         return Ok(Some(sources));
     }

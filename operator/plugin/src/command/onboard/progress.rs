@@ -1,4 +1,9 @@
 //! Decides from the objects' status what an onboarding waits for, once its setup is written.
+//!
+//! `apply.rs` calls `next_step` in a loop. It polls after `Wait`, ends successfully after `Held`, and fails after
+//! `Stalled`, at once or when the time is up. The *switch* connects the workload and adds its rollout. A *move* takes
+//! an adopted workload from a path above, its *origin*. `input.is_unreviewed` means that review is off and the user is
+//! a root admin.
 
 use confman_api::internal::RequestState;
 use confman_crds::{
@@ -56,8 +61,10 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     }
     // No second admin will continue, so this run waits for all that ends by itself.
     match step {
+        // A root admin's own governance change applies without an approval.
         Step::Approve(approval) if approval.is_own && !approval.is_for_values => wait_for_operator(&approval.target),
         Step::Held(why) => Step::Stalled(format!("{why}\nAfter that, run this again")),
+        // The run ends only once the operator has adopted the `ConfigMap`s and set up the canary.
         Step::Done => protection::obstacle(input, state, plan).map_or(Step::Done, Step::Wait),
         Step::Approve(_) | Step::Wait(_) | Step::Stalled(_) | Step::Repair | Step::Switch | Step::CleanUp => step,
     }
@@ -89,6 +96,7 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
         return Step::Repair;
     }
 
+    // While it waits to adopt a `ConfigMap`, the object is not ready. That takes the values, so the steps below go on.
     let awaits_adoption =
         find_true(governance.conditions, "Reconciling").is_some_and(|it| it.reason == "AdoptionPending");
     match find_true(governance.conditions, "Stalled") {
@@ -112,6 +120,7 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
     if !plan.deployed_maps().is_empty() && !are_in_effect(object, plan) {
         return Step::Wait(format!("acceptDeploys of {subject} is not in effect yet"));
     }
+    // Values that have no `ConfigSet` are published by plain requests, which are followed one at a time.
     if let Some(first) = plan.awaited_requests.first() {
         return first_values_step(input, first);
     }
@@ -190,6 +199,7 @@ fn current_set<'s>(input: &Input, state: &'s State) -> Option<(&'s ConfigSet, Op
 fn unfinished_rollout(input: &Input, state: &State) -> Option<String> {
     let (set, _) = current_set(input, state)?;
     let delivered = find(&set.status.as_ref()?.conditions, "Delivered")?;
+    // With these reasons `Delivered` stays false, so waiting would not end.
     let is_over = delivered.status == "True"
         || matches!(
             delivered.reason.as_str(),
@@ -207,6 +217,7 @@ fn unfinished_rollout(input: &Input, state: &State) -> Option<String> {
     })
 }
 
+/// Says what the delegation in the spec of `cluster` waits for, while the `ConfigNamespace` is refused for lack of it.
 fn delegation_step(input: &Input, cluster: &ConfmanCluster) -> Step {
     let subject = format!("ConfmanCluster {}", cluster.name_any());
     let status = cluster.status.as_ref();
@@ -232,12 +243,16 @@ fn delegation_step(input: &Input, cluster: &ConfmanCluster) -> Step {
     }
 }
 
+/// Returns the step for the `pending` change of `object`. `approvers` describes who can approve it.
 fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGovernance, approvers: &str) -> Step {
     let target = object.qualified_name();
+    // It is approved, and waits for the end of a freeze.
     if let Some(reason) = object.governance_state().hold_reason() {
         return Step::Held(format!("{target}: {reason}"));
     }
     let is_own = input.user.is_among(std::slice::from_ref(&pending.requested_by));
+    // Even while review is off, a change needs an approval if it includes someone else's edit. No second admin will
+    // come.
     if input.is_unreviewed
         && is_own
         && let Some(reason) = object.governance_state().review_reason()
@@ -254,6 +269,7 @@ fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGover
     })
 }
 
+/// Follows the values of the team's `ConfigSet` through review and publishing, until the `ConfigMap`s have them.
 fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
     // A ConfigSet may have the first values of a ConfigMap that accepts deploys, if an earlier run lacked the flag.
     let is_awaited = |set: &ConfigSet| plan.awaits_config_set() || unpublished_author(set).is_some();

@@ -1,4 +1,8 @@
 //! Submits the content of a namespace's held `ConfigMap`s as one request.
+//!
+//! After a restore, a `ConfigMap` can have values that the cluster has lost. The operator then *holds* it, which means
+//! that it leaves its content alone. For example, the backup has `limit: 10` and the pods have `limit: 20`, so this
+//! requests `limit: 20`. A *lost* request is one of the earlier cluster.
 
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, ConfigSet, Projection, PublishRequest};
@@ -41,10 +45,12 @@ pub(super) async fn step(
 ) -> Result<Step, Failure> {
     let mut held = held.to_vec();
     let maps = Box::pin(read_maps(recovery, team, object, &mut held)).await?;
+    // None of the held `ConfigMap`s exists any more, and `read_maps` has printed what to do.
     if held.is_empty() {
         return Ok(Step::Postponed);
     }
 
+    // Until the ancestor is recovered, the values that this namespace should inherit would become overrides.
     if awaits_ancestor && object.spec.inherit && maps.iter().any(|(projection, _)| projection.effective == Some(true)) {
         recovery.say(
             object,
@@ -57,6 +63,8 @@ pub(super) async fn step(
     let all = requests::list(team, object).await?;
     let view = Box::pin(EffectiveView::read(team, &object.name_any())).await?;
     let mut store = Store::from_view(&view)?;
+    // `plan` turns the text of the `ConfigMap`s back into changes of keys. A format such as dotenv loses the names and
+    // types of keys, and `hints` supply them.
     let hints = read_hints(team, object, &all).await?;
     let hand_edits = cautions::hand_edits(&maps);
 
@@ -76,6 +84,7 @@ pub(super) async fn step(
     }
 
     recovery.print_once(TEMPORARY_NOTE.to_owned())?;
+    // The approver sees the diff at the prompt instead.
     if !recovery.args.approve {
         let diff = colorize_diff(&render_diff(&store, &changes));
         recovery.print_once(format!(
@@ -117,6 +126,7 @@ async fn submit(
         reason: Some(excerpt(reason, MAX_REASON_CHARS)),
         ..RequestArgs::default()
     };
+    // This fails if the `PublishRequest` would show a sensitive value.
     Box::pin(sensitive::check_object(&Proposal::Values(view, changes), &args)).await?;
     let request = Box::pin(view.build_request(team, changes, &args)).await?;
     Box::pin(requests::submit(recovery, team, object, request, KEEP)).await

@@ -60,14 +60,19 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
     for (id, group) in groups {
         let mut simulation = Simulation::start(input, id, &group, &mut results)?;
         // Published values may be older than the rules, so the base's rules are added after its values.
+        // `postponed` has the paths, such as `/shop/db`, that can be declared only after an ancestor's keys, such as
+        // `db/host`.
         let postponed = simulation.declare_base_paths();
         simulation.publish_base(postponed);
         for declared in &group.base {
+            // These are the keys of `--final`, which descendants may not override.
             simulation.mark_final_keys(declared);
         }
         simulation.declare_base_rules();
+        // `check_views` reports a violation that the base already has only as a warning.
         let known = simulation.base_violations();
 
+        // From here on, the head is applied on top of the base.
         simulation.declare_namespaces();
         simulation.submit_values();
         simulation.check_views(&known);

@@ -1,4 +1,8 @@
 //! Plans `--accept-deploys`: which projections get `acceptDeploys`, and how their keys leave the team's `ConfigSet`s.
+//!
+//! With `acceptDeploys`, an edit of the `ConfigMap` by Helm, Argo CD, Flux or kubectl is published without a review.
+//! Deploys then *own* the keys in its folder, such as `web/app.yaml` for `ConfigMap` `web`, and a `ConfigSet` must stop
+//! listing them.
 
 use confman_crds::{ConfigSet, ProjectionFormat};
 use confman_translate::projection::is_deployed;
@@ -27,6 +31,9 @@ pub(super) fn mark_projections(input: &Input, state: &State, plan: &mut Plan) ->
         let existing = state.projection(&name);
         let has_folder = projection.folder.is_some() && projection.format == ProjectionFormat::Keys;
         projection.accept_deploys = existing.and_then(|it| it.accept_deploys);
+        // Without the flag, only a new projection is decided on, and never by the second admin. It accepts deploys
+        // while review is off. Otherwise it goes to `undecided_maps` if a deployer applies it, and `onboard.rs` asks or
+        // warns.
         let is_new = has_folder && existing.is_none() && !input.args.approve;
         match wanted {
             Some(true) if has_folder => projection.accept_deploys = Some(true),
@@ -80,6 +87,8 @@ fn add_notes(state: &State, plan: &mut Plan) {
 }
 
 /// Plans that `set` stops listing the keys that deploys own, and returns what is left of it. No value changes.
+///
+/// It returns `None` if no key is left, and `set` as it is if the keys cannot leave it now.
 pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<ConfigSet>, Failure> {
     let (name, mut rest) = (set.name_any(), set.clone());
     let is_kept = |key: &str| !is_deployed(&plan.adoptions, key);
@@ -88,10 +97,13 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
     rest.spec.binary_values.retain(|key, _| is_kept(key));
 
     let is_temporary = set.spec.standby.is_some() || set.spec.expires_after.is_some();
+    // Nothing is handed over if deploys own none of the keys, if the set is a standby or temporary change, or before
+    // the first values are published, which this set may have to do.
     if rest.spec == set.spec || is_temporary || plan.awaits_values() {
         return Ok(Some(set.clone()));
     }
 
+    // Every edit requests the whole spec, so removing keys would also request the drifted or unpublished values.
     let has_drift = set
         .status
         .iter()
@@ -106,6 +118,7 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
     }
 
     let is_empty = listed_values(&rest.spec)?.is_empty();
+    // With `prune`, removing the keys would request their deletion.
     rest.spec.prune = false;
     let write = if is_empty {
         plan.notes.push(format!(

@@ -1,4 +1,7 @@
 //! Plans the plain requests that publish the content of `ConfigMap`s which accept deploys, and so get no `ConfigSet`.
+//!
+//! For example, adopting `ConfigMap` `web` for `shop` creates the request `shop-first-values-1` with the key
+//! `web/app.yaml`. The operator adopts `web` once that is published, and deploys change the key from then on.
 
 use confman_api::internal::RequestState;
 use confman_api::setting_name::{FOLDER_SEPARATOR, to_shown, to_stored};
@@ -22,6 +25,8 @@ use crate::request;
 
 const REASON: &str = "Adopt ConfigMaps with their present content; later deploys change it without a review";
 
+/// Requests each entry of `maps` that no `ConfigSet`, published value or earlier request has yet, so that a second run
+/// submits nothing twice. Fails if one of those has another value.
 pub(super) fn extend_plan(input: &Input, state: &State, maps: &[&ConfigMap], plan: &mut Plan) -> Result<(), Failure> {
     let mut listed = values::all_listed(input, state)?;
     for map in maps {
@@ -29,6 +34,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, maps: &[&ConfigMap], pla
         listed.extend(live_values(input, map)?);
     }
 
+    // Of the unpublished requests of earlier runs, the onboarding waits for those whose `ConfigMap` is not adopted yet.
     for object in &state.first_requests {
         listed.extend(requested_values(input, object, maps)?);
         if is_published(object) || object.metadata.deletion_timestamp.is_some() {
@@ -42,6 +48,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, maps: &[&ConfigMap], pla
         }
     }
 
+    // The second admin submits nothing, since nobody approves their own request.
     if input.args.approve {
         return Ok(());
     }
@@ -52,6 +59,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, maps: &[&ConfigMap], pla
     }
 
     let prefix = input.first_request_prefix();
+    // The numbers continue after those of earlier runs, since the spec of a request is immutable.
     let taken = state
         .first_requests
         .iter()

@@ -1,4 +1,8 @@
 //! Plans that all workloads that use the adopted `ConfigMap`s join the rollout. Only their metadata changes.
+//!
+//! The *named* workload is the one on the command line, and a *sharer* is another that uses one of its `ConfigMap`s. A
+//! workload *opts in* with an annotation that names the `ConfigNamespace`, which lets the operator restart it. It
+//! *joins* when a stage of `spec.rollout` lists it.
 
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION};
 use kube::ResourceExt as _;
@@ -30,6 +34,8 @@ pub(super) fn join(
         }
         annotations.extend(switch::opt_in(input, &member)?);
         let opt_in = to_patch(&member, annotations);
+        // A member that a rollout restarts already only gets back any missing annotations. Another one joins, unless no
+        // stage can be added for it or a restart means downtime; `choose` and `may_join` note why.
         if canary::is_restarted(state, &member.reference()) {
             restore_opt_in(opt_in, &mut plan.repairs);
         } else if canary::choose(input, state, &member, &mut plan.notes) != Canary::Planned {
@@ -47,6 +53,7 @@ pub(super) fn join(
         return Ok(Undo::Unchanged);
     };
 
+    // This must precede `add_to_rollout`, since automatic undo begins only if `object` has no rollout yet.
     let auto_undo = undo::choose(input, state, object, first, Canary::Planned, &mut plan.notes);
     let (tested_maps, mut operations) = (protection::tested_maps(state, plan), Vec::new());
     for member in &joining {
@@ -57,6 +64,7 @@ pub(super) fn join(
                 "{member} runs the pod template of {owner}, and joins the stage in its place"
             ));
         }
+        // These warn about a workload whose pods cannot test a change.
         plan.notes.extend(if member.reference() == workload.reference() {
             undo::unobservable_warning(input, state, member)
         } else {
@@ -64,6 +72,7 @@ pub(super) fn join(
                 .map(|why| format!("every rollout to {member} blocks until its pods have the change: {why}"))
         });
 
+        // This also changes `object`, so the next member joins the same stage. Automatic undo is added once, below.
         if let Some(patch) = canary::add_to_rollout(input, object, member.reference(), Undo::Unchanged)? {
             operations.extend(patch.operations);
         }
@@ -108,6 +117,7 @@ fn find_checksum(workload: &Workload) -> Option<String> {
     })
 }
 
+/// Returns `workload` and its sharers, apart from those that have opted in to another `ConfigNamespace`.
 fn members(
     input: &Input,
     state: &State,

@@ -1,4 +1,8 @@
 //! Decides what an adoption does with each of the workload's `ConfigMap`s.
+//!
+//! A first adoption finds only `new` ones. The other cases arise when `onboard` runs again: to add a workload, to
+//! continue, or to repair one that no longer gets published values. A *folder* is the prefix of a `ConfigMap`'s keys,
+//! as `web` in `web/app.yaml`. `NAME-live` is the projection that an onboarding without `--adopt` creates.
 
 use confman_crds::{PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
 use confman_translate::config_map::standing::Marks;
@@ -41,8 +45,10 @@ pub(super) fn select<'s>(
     let (mut selection, mut obstacles) = (Selection::default(), Vec::new());
     for map in sources::chosen(input, state, &references, notes)? {
         let name = map.name_any();
+        // The rollout is added last, so with it and a published folder, an earlier adoption has finished.
         let can_readopt = reconnect::is_in_rollout(state, workload) && readopt::has_published_folder(input, state, map);
 
+        // Its marks say that the operator has written it for this team. Its projection may have been removed since.
         if is_own_projection(input, state, &name) {
             if is_declared(state, &name) {
                 selection.connected.push(map);
@@ -60,9 +66,13 @@ pub(super) fn select<'s>(
             continue;
         }
 
+        // An obstacle keeps it from being adopted, such as `immutable: true` or the hash suffix of Kustomize.
         let obstacle = repository::obstacle(input, state, map);
         // Pointing the workload back adopts nothing, so no obstacle applies to it.
         let can_reconnect = obstacle.is_none() || reconnect::has_legacy_rollout(input, state);
+        // `readopt::is_stale` finds content that contradicts its published folder. `reconnect::is_stale` finds content
+        // whose keys moved to `NAME-live` earlier. Either gets the published values, whereas a new one has its content
+        // published.
         if can_readopt && obstacle.is_none() && readopt::is_stale(input, state, map)? {
             selection.released.push(map);
         } else if !can_readopt && can_reconnect && reconnect::is_stale(input, state, workload, map)? {
