@@ -1,4 +1,7 @@
 //! Loads schemas for handlers, from the caches if possible. Async workers leave compiling to a blocking thread.
+//!
+//! It also loads *marks*: which keys the schemas declare secret. A descendant's schema marks the keys that it inherits
+//! too, so loading them can compile many schemas. If that fails, every key counts as secret.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,6 +13,7 @@ use confman_validate::{ActiveSchemas, MarkedKeys};
 
 use super::{ValidationError, Validator};
 
+/// Counts down, so that its numbers never meet the real secrecy revisions, which count up.
 static NEXT_UNKNOWN_REVISION: AtomicU64 = AtomicU64::new(u64::MAX);
 
 impl Validator {
@@ -34,6 +38,8 @@ impl Validator {
         if let Some(cached) = self.cached_schemas(&self.state.namespaces(), namespace) {
             return Ok(cached);
         }
+        // The schemas may be compiled already, and only their set missing from the cache. The `inline` validator then
+        // builds it on this thread, and otherwise fails with `TakesLong`.
         match self.state.read(|view| self.inline().active_schemas(view, namespace)) {
             Err(ValidationError::TakesLong) => {}
             loaded => return loaded,
@@ -55,7 +61,7 @@ impl Validator {
         loaded.map_err(|_| ValidationError::TakesLong)?
     }
 
-    /// Like `Gate::marked_keys`, for async workers.
+    /// Returns the keys of `owner` that are marked as secret, or all keys if that cannot be found out.
     pub(crate) async fn marked_keys(&self, owner: &NamespacePath) -> MarkedKeys {
         if let Some(cached) = self.state.read(|view| self.cached_marked_keys(view, owner)) {
             return cached;
@@ -64,8 +70,11 @@ impl Validator {
         MarkedKeys::loaded_or_all(Box::pin(loading).await)
     }
 
-    /// Like `secrecy_revision`, for async workers. If it is not known which keys are secret, returns a number that is
-    /// higher than any revision and is never returned again, so that no cached view is served.
+    /// Returns a number that grows when a descendant's schema changes which keys in the view of `namespace` are secret.
+    /// It is part of the cache key of rendered views.
+    ///
+    /// If it is not known which keys are secret, the number is higher than any revision and is never returned again, so
+    /// that no cached view is served.
     pub(crate) async fn secrecy_revision_async(&self, namespace: &NamespacePath) -> u64 {
         if let Some(cached) = self.state.read(|view| self.cached_secrecy_revision(view, namespace)) {
             return cached;
@@ -77,6 +86,7 @@ impl Validator {
         loaded.unwrap_or_else(|_| NEXT_UNKNOWN_REVISION.fetch_sub(1, Ordering::Relaxed))
     }
 
+    /// Like `load_on_blocking_thread`, but only a few calls run at once, since many readers may miss the same marks.
     async fn load_marks<T: Send + 'static>(
         &self,
         namespace: &NamespacePath,

@@ -1,4 +1,8 @@
 //! Encrypts the secrets in stored rows with the current key, and keeps their digests.
+//!
+//! The leader calls this for the rows of a re-encryption (`tasks/sweep.rs`). A row is a stored record that can hold
+//! values, such as a version, a draft or a request. An *envelope* is the newly encrypted form of one value. Nothing is
+//! stored here: the envelopes go into the `SweepRows` command of the sweep's next step.
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::sweep::Row;
@@ -19,9 +23,10 @@ pub(crate) struct RowSecrets {
 }
 
 impl Validator {
-    /// Finds the values of `row` that are encrypted or should be, if it belongs to the subtree `scope`.
+    /// Finds the values of `row` that are encrypted or should be. Returns `None` if it is outside the subtree `scope`.
     ///
-    /// The schemas of descendants do not count: an encrypted value leaves its own namespace's projections too.
+    /// A plain value is included only if the schemas of its own namespace mark it as encrypted. Those of descendants do
+    /// not count, because encrypting the value would also remove it from its own namespace's `ConfigMap`s.
     pub(crate) fn row_secrets(
         &self,
         view: &SnapshotView<'_>,
@@ -40,7 +45,10 @@ impl Validator {
         Ok(Some(RowSecrets { namespace, values }))
     }
 
-    /// Adds new `envelopes` for the secrets of `row` that lack the current key. Returns false if one cannot get it.
+    /// Adds new `envelopes` for the secrets of `row` that are not encrypted with the current key. Returns false if one
+    /// of them fails to encrypt, and the sweep then counts the row as skipped.
+    ///
+    /// Secrets beyond `MAX_ENVELOPE_BYTES_PER_ROW` get no envelope in this call, which is not a failure.
     pub(crate) fn reencrypt_row(
         &self,
         view: &SnapshotView<'_>,

@@ -1,5 +1,10 @@
 //! Computes the effective values before and after a publish request, for reviewers and webhooks. Secrets are
 //! masked.
+//!
+//! The old side of a diff is the *last good* value, which ignores temporary and failed changes. If `pool` was 20 and
+//! 999 has failed, a request for 30 is shown as 20 → 30. `unsettled_changes` lists the temporary changes and those in a
+//! rollout separately. They form the key's *stack*, newest first, and each value in it is a *layer*. A *place* is a
+//! part of a file or object that a change has edited.
 
 use std::collections::BTreeSet;
 
@@ -77,6 +82,8 @@ pub fn diff_for_request<'r, V: Snapshot>(
 ) -> Result<KeyDiff<'r>, V::Error> {
     let (gate, key) = (baseline.gate, change.key);
     let old = baseline.old_layer(request, change)?;
+    // Without a value of its own, the key had the inherited one. A closed request shows the one that it has recorded,
+    // since the ancestor may have changed later.
     let before = match load_layer(gate, &request.namespace, key, &old)? {
         Some(own) => Some(own),
         None if request.state.is_final() => load_recorded(gate, request, key)?,
@@ -133,7 +140,8 @@ fn diff_from<'r, V: Snapshot>(
         .as_ref()
         .is_none_or(|old| old.namespace != *namespace || old.version != Some(change.base_version))
     {
-        // The new value may repeat the version that the diff looks past.
+        // The old side is not the version that the request builds on. If that version is a secret, the new value may
+        // repeat it, and must be masked too.
         is_secret |= gate.has_secrets(&gate.view.version(namespace, key, change.base_version)?);
     }
     Ok(KeyDiff { key, before, after }.mask_if(is_secret))
@@ -151,6 +159,7 @@ pub fn unsettled_changes<V: Snapshot>(
     }
     for change in request.changes() {
         for stack in baseline.stacks(change.key)? {
+            // Each change is shown as the step from the next older layer to its own.
             for ((layer, unsettled), beneath) in stack.unsettled.iter().zip(stack.layers().skip(1)) {
                 if listed.len() == MAX_UNSETTLED_CHANGES {
                     return Ok(listed);
@@ -194,6 +203,7 @@ fn locate<V: Snapshot>(
     };
     let (edits, remains) = baseline.compare_with_layer(change.key, stack, layer, Some(value))?;
     let mut lines = BTreeSet::new();
+    // `is_passing` is true for a temporary or failed change.
     if !unsettled.is_passing() && value.value_type() == ValueType::String {
         lines = edits.lines_in(value, &remains.kept);
     }
@@ -273,6 +283,8 @@ fn load_layer<V: Snapshot>(
     layer: &Layer,
 ) -> Result<Option<EffectiveValue>, V::Error> {
     let version = gate.view.version(namespace, key, layer.number)?;
+    // Number 0 is the state before the key's first version. A version that retention has dropped counts as a value
+    // whose content is unknown, and one without a value is a deletion.
     let has_value = layer.number > 0 && version.as_ref().is_none_or(|version| version.value.is_some());
     Ok(has_value.then(|| stored_value(gate, namespace, layer.number, version)))
 }

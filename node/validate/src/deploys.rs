@@ -3,6 +3,10 @@
 //! A *deploy* is an edit of an adopted `ConfigMap`, as by `helm upgrade`, which the operator publishes without review.
 //! It is *applied* if pods have its values already, and *staged* if it was published ahead of its canary. See "Life of
 //! a deploy" in `docs/development/architecture.md`.
+//!
+//! A rollout may *withhold* published changes from the `ConfigMap`, so a deploy is not simply added to the published
+//! values. `missing` lists the changes without which it must be valid too. `bases` has the files that it was merged
+//! into, where an unfinished change is published on top of them. Approver rules compare the deploy with those files.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -48,6 +52,11 @@ impl Validator {
         Ok(verdict)
     }
 
+    /// Attaches the `verdict` on restoring the values from before the deploy, and the `batch` of changes that may keep
+    /// running without it.
+    ///
+    /// It attaches nothing if the deploy was never published, or no rollout lists it as unfinished or failed. `owner`
+    /// is the namespace of that rollout, which may be an ancestor.
     pub(super) fn prepare_deploy_withdrawal<V: RolloutSnapshot>(
         &self,
         view: &V,

@@ -194,6 +194,9 @@ impl Validator {
     }
 
     /// Validates `command` against `view`, attaches the verdict, and encrypts its secret values.
+    ///
+    /// A command that moves a rollout gets a `Batch` instead: the changes that may start, or may keep running when
+    /// others are withdrawn (`rollout.rs`). The withdrawal of a deploy gets both.
     #[expect(clippy::wildcard_enum_match_arm, reason = "`prepare_change` lists every command")]
     pub fn prepare_in<V: RolloutSnapshot>(
         &self,
@@ -233,6 +236,7 @@ impl Validator {
                 self.protect_secret::<V>(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::PutDraft(put) if put.is_deletion => {}
+            // Unlike `validate_write`, this adds no warnings, and its violations name no descendant.
             Command::PutDraft(put) => {
                 let edit = Edit::single_value(&put.key, Some(&put.value));
                 put.verdict = self.build_verdict(
@@ -266,6 +270,8 @@ impl Validator {
             Command::SubmitRequest(submit) => {
                 let object = &submit.requester.statement;
                 let path = view.claimed_path(&object.kubernetes_namespace, &submit.spec.namespace_ref)?;
+                // `path` is the one that the referenced `ConfigNamespace` has claimed. The actor is `None` because the
+                // result goes into an object's status, which must not name descendants.
                 if let Some(path) = path {
                     submit.verdict = self.validate_submission(view, &path, &submit.spec, None)?;
                     reject_plain_secrets(&submit.spec, submit.verdict.as_ref())?;
@@ -376,6 +382,7 @@ impl Validator {
         self.validate_edit(view, namespace, edit, Intent::default(), actor)
     }
 
+    /// Like `validate_write`, with an `intent` that says how the edit reaches applications, such as urgently.
     fn validate_edit<V: Snapshot>(
         &self,
         view: &V,
@@ -406,6 +413,8 @@ impl Validator {
     }
 
     /// In inline mode, fails with `TakesLong` if the next step `is_expensive`.
+    ///
+    /// `defer_if(true)` thus marks a step that only the full validator may take.
     fn defer_if(&self, is_expensive: bool) -> Result<(), TakesLong> {
         if self.is_inline && is_expensive {
             return Err(TakesLong);
@@ -435,6 +444,8 @@ impl Validator {
                 compiled.push((self.compile_supported(view, &text)?, namespace.schema_bound_at));
             }
         }
+        // Each segment of the path counts as a Spring application name. In `/shop/orders`, the schemas thus read the
+        // settings in `orders.yml` like those in `application.yml`.
         let own = lineage.first().filter(|_| !compiled.is_empty());
         let applications = own.into_iter().flat_map(|own| own.path.segments());
         Ok(SchemaSet::from_bindings(compiled).for_applications(applications))

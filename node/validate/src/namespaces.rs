@@ -1,4 +1,7 @@
 //! Validates whole namespaces, against either their current schemas or one that is about to be bound.
+//!
+//! A namespace's *lineage* is itself and its ancestors, and its *layers* are those of them that it gets values from,
+//! both nearest first. To try a schema, `lineage_with_schema` binds it in a copy of the lineage.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -58,6 +61,9 @@ impl Validator {
     }
 
     /// Returns the violations of `schema_set` that the view of `path` gains when temporary changes end.
+    ///
+    /// The end of a temporary change brings back the value that it has covered, which must fit the schema too. Changes
+    /// can end in different orders, so this tries combinations of them.
     fn returning_violations<V: Snapshot>(
         &self,
         view: &V,
@@ -68,7 +74,8 @@ impl Validator {
         let mut served = ServedViews::new(self, view);
         let temporary = served.temporary_changes(&Vec::from_iter(&layers))?;
         let changes: Vec<_> = temporary.iter().map(|unsettled| &unsettled.change).collect();
-        // If no two changes share a key, the view without all of them has every value that can return.
+        // A shortcut avoids the combinations. If no two changes share a key and the schemas judge each key alone, the
+        // view without all of them has every value that can return. If that adds no violation, none does.
         let mut keys = BTreeSet::new();
         if changes.len() > 1
             && schema_set.has_independent_keys()
@@ -131,6 +138,7 @@ impl Validator {
         let mut violations = ViolationFinder::new(self, view, edit, ValidationPurpose::Write)
             .run(&schemas, &|_| false)?
             .violations;
+        // A value that was submitted in plain text cannot be published once these schemas make its key a secret.
         let plain = edit
             .new_values()
             .filter(|(key, value)| !schemas.own_rules(key).is_protected(value));
@@ -179,6 +187,7 @@ impl Validator {
         governance: &Governance,
     ) -> Result<(), ValidationError<V::Error>> {
         let ancestors = lineage(view.namespaces(), path);
+        // If the lineage begins with `path` itself, the namespace exists already, and this check is only for new ones.
         let Some(parent) = ancestors.first().filter(|nearest| nearest.path != *path) else {
             return Ok(());
         };

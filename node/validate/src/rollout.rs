@@ -5,6 +5,12 @@
 //! the first has failed, starting the second would serve `tls` alone. The leader therefore attaches a `Batch` to each
 //! command that starts or withdraws changes: the log indexes of those that it found valid together. `relations.rs`
 //! defines the terms, and checks a change when it is published.
+//!
+//! A rollout's *ledger* lists its unfinished changes. An *attempt* is one pass of a batch through the stages and the
+//! bake. A change is *served* if it is running or paused, so that some readers have it and can lose it again. A view is
+//! given by the changes that it omits, and the *last good* view omits all. Nothing here alters the rollout:
+//! `after_starting` and `after_aborting` return a copy as it would be. A `Batch` has the rollout's revision, so that
+//! the state machine can tell whether it is outdated.
 
 use std::collections::BTreeSet;
 
@@ -46,9 +52,12 @@ impl Validator {
         };
         let is_running = named.is_none_or(|id| rollout.find(id).is_some_and(WithheldChange::is_running));
         match command.decision {
+            // Promoting the running attempt starts no further change, but may end the bake.
             RolloutDecision::Promote { .. } if rollout.attempt.is_some() && is_running => {
                 self.validate_end_of_bake(view, path)
             }
+            // Otherwise it starts queued or failed changes. With `is_manual`, those include a change that no stage can
+            // test because a temporary value hides it.
             RolloutDecision::Promote { is_retry, .. } => self.choose_batch(
                 view,
                 path,
@@ -86,6 +95,9 @@ impl Validator {
     }
 
     /// Returns the changes that may keep running once `withdrawn` have failed.
+    ///
+    /// These are all the remaining served changes, or none if one of their views would be invalid. `withdrawn` has log
+    /// indexes. The result is `None` only if `path` has no rollout.
     pub(super) fn validate_withdrawal<V: RolloutSnapshot>(
         &self,
         view: &V,
@@ -97,8 +109,10 @@ impl Validator {
         };
         let next = rollout.after_aborting(withdrawn);
         let mut changes = next.served();
+        // No new view arises if nothing stays served, or if none of the withdrawn changes was served.
         let is_unaffected = changes.is_empty() || changes == rollout.served();
-        // Nothing may stop an abort or a failure, so what cannot be validated counts as invalid.
+        // Nothing may stop an abort or a failure, so what cannot be validated counts as invalid. Only two errors are
+        // passed on: `TakesLong`, after which the caller repeats the call, and a failure to read the state.
         match (!is_unaffected).then(|| self.find_invalid_view(view, path, &next)) {
             None | Some(Ok(None)) => {}
             Some(Err(error @ (ValidationError::TakesLong | ValidationError::State(_)))) => return Err(error),
@@ -112,6 +126,10 @@ impl Validator {
 
     /// Chooses the first batch that could start in the rollout of `path` and leaves every served view valid. Returns
     /// `None` if none could start; the state machine then says why.
+    ///
+    /// `batches_for` lists the candidates, best first. `choice` narrows them for a reviewer's command, and its default
+    /// is the operator's automatic start. If every candidate is invalid, the command is refused with the first
+    /// violation.
     pub(super) fn choose_batch<V: RolloutSnapshot>(
         &self,
         view: &V,
@@ -187,6 +205,7 @@ impl Validator {
             }
 
             let layers = inheritance_layers(state.namespaces(), &namespace);
+            // Compare the view that omits the batch with the one that has it. Both omit what stays withheld.
             let before = [withheld.as_slice(), started.as_slice()].concat();
             let mut found = views.added_violations(schemas, &layers, &before, &withheld)?;
             self.mask_violations(state, &layers, schemas, &mut found)?;
@@ -208,6 +227,7 @@ impl Validator {
         path: &NamespacePath,
         next: &Rollout,
     ) -> Result<Option<String>, ValidationError<V::Error>> {
+        // A watch withholds nothing, so readers get only the published view.
         if next.scope == RolloutScope::Watch {
             return Ok(None);
         }
@@ -215,6 +235,7 @@ impl Validator {
         let mut views = ServedViews::new(self, state);
         for namespace in governed_namespaces(state, path)? {
             let schemas = &self.active_schemas(state, &namespace)?.schema_set;
+            // If no keyword relates keys, leaving out one change cannot make another invalid.
             if schemas.is_property_only() {
                 continue;
             }
@@ -229,12 +250,16 @@ impl Validator {
             });
             let may_end: Vec<_> = temporary.iter().chain(may_fail).collect();
 
+            // If each violation depends on one key, only the keys in which the views differ matter. `combinations` then
+            // skips the endings that touch none of them.
             let deciding = if schemas.has_independent_keys() {
                 DecidingKeys::Only(views.staged_keys(next, &providers, &temporary)?)
             } else {
                 DecidingKeys::All
             };
 
+            // This returns what the view without `omitted` adds to the last good view, when both also lack the `ended`
+            // changes.
             let mut violations_without = |omitted: &[&WithheldChange], ended: &[&WithheldChange]| {
                 let view_without = |omitted| View {
                     providers: providers.clone(),
@@ -249,7 +274,8 @@ impl Validator {
                 views.new_violations(schemas, &comparison)
             };
 
-            // A violation of the permanent values is older than their schema, and stays in effect.
+            // These are the violations of the published view without its temporary values. Such a violation is older
+            // than its schema, and does not hold up the rollout.
             let known = violations_without(
                 &[],
                 &temporary.iter().map(|unsettled| &unsettled.change).collect::<Vec<_>>(),
@@ -293,6 +319,9 @@ impl Validator {
         batch: &BTreeSet<u64>,
     ) -> Result<Option<String>, ValidationError<V::Error>> {
         let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
+        // `false` stands for the readers outside the current stage, and `true` for those in it, who exist only during
+        // an attempt. `held_values` takes the changes that a reader has, and returns the earlier versions that it sees
+        // in place of the others.
         let audiences = [Some(false), rollout.attempt.as_ref().map(|_| true)];
         for namespace in &governed_namespaces(view, path)? {
             for is_selected in audiences.into_iter().flatten() {
@@ -351,6 +380,8 @@ impl Validator {
         }
     }
 
+    /// Returns the verdict on undoing the direct write or deploy `ended`, whose `versions` has each key's version from
+    /// before that write. The violations name no descendant.
     pub(super) fn validate_end_of_write<V: Snapshot>(
         &self,
         view: &V,

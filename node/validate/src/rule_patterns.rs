@@ -1,5 +1,13 @@
 //! Finds the patterns of approver rules that match a changed setting inside an object or a Spring file, such as `db.*`
 //! for `url` in the object `db`. `confman_core` cannot, because it neither parses nor decrypts values.
+//!
+//! The leader therefore lists the matching patterns in the verdict, and the state machine requires the approvers of
+//! those rules. For example, changing `db` from `{url: a, pool: 5}` to `{url: a, pool: 9}` matches `db.pool`, but not
+//! `db.url`. A missed pattern lets a change skip an approver, so in doubt a pattern matches.
+//!
+//! An *origin* is the namespace and version that give a key its effective value. `Effect::replacements` lists the
+//! origins before and after the edit, for the edited namespace and for its descendants. A key with temporary or failed
+//! changes appears once more, with the older version that those changes cover.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,11 +33,13 @@ fn cluster_version<V: Snapshot>(state: &V) -> Result<u16, ValidationError<V::Err
     Ok(state.cluster()?.map_or(0, |cluster| cluster.version))
 }
 
-/// Like [`Effect::may_match_rules_inside`], and also true for an object beneath a temporary or failed scalar.
+/// Like [`Effect::may_match_rules_inside`], and also true if the published value is a temporary or failed scalar, and
+/// the older value that it covers is an object or file.
 fn may_match_inside<V: Snapshot>(state: &V, effect: &Effect, version: u16) -> Result<bool, V::Error> {
     if version < CURRENT_RULES_VERSION || effect.rule_patterns().is_empty() {
         return Ok(false);
     }
+    // The first replacement of a key has its published version. A later one with another version is the covered value.
     let mut newest = BTreeMap::new();
     for change in effect.replacements() {
         let key = change.key();
@@ -92,6 +102,9 @@ impl Validator {
     }
 
     /// Returns the patterns that match inside the values of `effect`, or `None` if none could.
+    ///
+    /// Each new value is compared with every value that it replaces, and the names of the settings that differ are
+    /// matched in all spellings. `started` is when the validation began, for its limit of CPU time.
     pub(super) fn patterns_matched_inside<V: Snapshot>(
         &self,
         state: &V,
@@ -114,11 +127,14 @@ impl Validator {
         for change in effect.replacements() {
             let (key, sides) = (change.key(), [change.before(), change.after()]);
             let [old_source, new_source] = sides.map(|side| side.map(|origin| &origin.namespace));
+            // One comparison for each pair of namespaces is enough, since `replaced_values` finds the covered versions
+            // itself.
             if !seen.insert((key, old_source, new_source)) {
                 continue;
             }
 
             let new = match change.after() {
+                // The edit's own value is not stored yet.
                 Some(origin) if origin.is_new() => new_values.get(key).copied().cloned(),
                 Some(origin) => history.value(&origin.namespace, key, origin.version)?,
                 None => None,
@@ -127,6 +143,9 @@ impl Validator {
 
             // An override pins every setting that it has, and `final` locks every one, even where the value stays.
             let all = old_source != new_source || effect.is_governance();
+            // A deploy that waits for unfinished changes is compared only with the file that it was merged into
+            // (`bases`). Any other edit is compared with the published value and, as `replaced_values` decides, with
+            // the last good one and the temporary ones that it ends.
             let old_values = match intent.bases.iter().find(|(listed, _)| *listed == key) {
                 Some((_, base)) if old_source == new_source => vec![Some(base.clone())],
                 Some(_) | None => replaced_values(&mut history, key, change.before(), intent)?,
@@ -140,7 +159,7 @@ impl Validator {
                     changed_property_names(key, values, all, namespaces())
                 });
 
-                // If the names are unknown, every rule applies.
+                // A value has too many settings to list, so every rule applies.
                 let Some(names) = names else {
                     matched.extend(unmatched.drain(..).map(|(text, _)| text.to_owned()));
                     continue;

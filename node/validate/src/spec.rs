@@ -1,4 +1,10 @@
 //! Validates publish requests: a single key, or the combined result of a change set.
+//!
+//! A request is validated at submission, and again for each approval, publish, activation, undo or expiry. Each
+//! function turns that step into an `Edit` (the values to write) and an `Intent` (how they pass a rollout), and returns
+//! the verdict to attach to the command. `None` means that there is nothing to validate, or that the request does not
+//! exist. `actor` is the HTTP caller, and is `None` for a Kubernetes object or for the leader's own step. Violations
+//! name only the descendants that the actor may read.
 
 use confman_core::effect::{Edit, Effect};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
@@ -29,6 +35,7 @@ impl Validator {
         spec: &RequestSpec,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        // A change without a value of its own may have to load a draft or an earlier version.
         self.defer_if(spec.change_refs().filter(|change| change.value.is_none()).count() > MAX_INLINE_KEYS)?;
         let stored = spec
             .change_refs()
@@ -39,7 +46,8 @@ impl Validator {
             (change.key, given.or(stored.as_ref()))
         });
         let values: Vec<_> = values.collect();
-        // Only the change set of a Kubernetes object leaves temporary values alone.
+        // The change set of a Kubernetes object, as from a `ConfigSet`, may repeat a key's permanent value while a
+        // temporary one is live. That must not end the temporary value, so such keys count as unchanged.
         let listed = if spec.is_change_set() && actor.is_none() {
             values.as_slice()
         } else {
@@ -62,6 +70,8 @@ impl Validator {
         let Some(request) = view.request(id)? else {
             return Ok(None);
         };
+        // A request without a spec changes governance. Its `final` or `inherit` matters to schemas only once they
+        // validate inherited values, from cluster version 3 on.
         let is_validated = request.spec().is_some() || validates_effective_views(view)?;
         let namespace = view.namespace(&request.namespace)?.filter(|_| is_validated);
         let unchanged: Vec<_> = request
@@ -69,6 +79,8 @@ impl Validator {
             .filter(|change| change.is_unchanged)
             .map(|change| change.key)
             .collect();
+        // Approving a standby change publishes nothing, so one that is approved already is validated for its
+        // activation.
         let is_activation = request.is_standby() && request.state == RequestState::Approved;
         let intent = Intent {
             delivery: if is_activation {
@@ -98,6 +110,7 @@ impl Validator {
         }
     }
 
+    /// Returns the verdict on activating a standby change or, if `is_end`, on undoing its last activation.
     pub(super) fn validate_activation<V: Snapshot>(
         &self,
         view: &V,
@@ -125,6 +138,7 @@ impl Validator {
         let replaced = request.replaced_values(view)?;
         let edit = Edit::Values(replaced.iter().map(|(key, value)| (*key, value.as_ref())).collect());
         let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
+        // With `Intent::ending`, the views of rollouts are checked by leaving this request's change out of them.
         let ended = WithheldChange::for_request(&request);
         let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
         let mut verdict = self.build_verdict(
@@ -153,8 +167,8 @@ const fn delivery_of(terms: PublishingOptions) -> Delivery<'static> {
     }
 }
 
-/// Lists the keys for which a change set has the permanent value beneath a temporary one, and which it is therefore
-/// expected to leave alone. Publishing validates what it really writes.
+/// Lists the keys that have a temporary value, and for which `values` repeats the permanent one. Publishing is expected
+/// to leave them alone, and validates what it really writes.
 fn keys_beneath_temporary_values<'k, V: Snapshot>(
     view: &V,
     namespace: &NamespacePath,
@@ -213,7 +227,8 @@ impl Validator {
         namespace: &NamespacePath,
         keys: &[ConfigKey],
     ) -> Result<Vec<ConfigKey>, ValidationError<V::Error>> {
-        // The rules do not depend on the value.
+        // The rules do not depend on the value, so an edit that writes empty text is enough to find the schemas that
+        // apply, including those of descendants.
         let Some(value) = ConfigValue::from_text("")
             .ok()
             .filter(|_| view.namespaces().contains_key(namespace))

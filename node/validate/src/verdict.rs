@@ -1,5 +1,13 @@
 //! Builds the `Verdict` on an edit: the schema violations in every affected view, and the state that they were computed
 //! from.
+//!
+//! The leader validates a command before it enters the log, and other commands may be applied in between. So the
+//! verdict records what was read, and the state machine does not accept it if any of that has changed. A new check that
+//! reads more state must record that too, in the `ReadSet`. Recording too much makes unrelated writes outdate each
+//! other.
+//!
+//! An edit's *effect* lists each key's origin before and after, in the namespace and in every descendant that inherits
+//! from it. A schema is *property-only* if none of its keywords relates several keys.
 
 use std::sync::Arc;
 
@@ -30,6 +38,10 @@ pub(super) fn validates_effective_views<V: Snapshot>(state: &V) -> Result<bool, 
 
 impl Validator {
     /// Returns the verdict on `edit` in `namespace`, or `None` if no schema or final key is involved.
+    ///
+    /// A simple edit takes a short path, whose verdict depends only on the revisions of the namespaces that bind a
+    /// schema. Any other is checked in every view of its effect. `purpose` tells a write from an undo, and `intent`
+    /// says how the edit passes a rollout. `may_read` decides which descendants the violations may name.
     pub(super) fn build_verdict<V: Snapshot>(
         &self,
         state: &V,
@@ -74,6 +86,8 @@ impl Validator {
         let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
         self.defer_if(!is_small || descendants.len() > MAX_INLINE_DESCENDANTS)?;
 
+        // The lineage has only existing namespaces, so it begins with an ancestor if `namespace` is missing. Before
+        // cluster version 3, schemas see no inherited values, hence the `false`.
         let lineage = lineage(state.namespaces(), namespace);
         let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
             Some(_) if is_effective => Effect::compute(state, &lineage, edit)?,
@@ -94,6 +108,7 @@ impl Validator {
 
         let started = Stopwatch::start();
         let mut finder = ViolationFinder::new(self, state, edit, purpose);
+        // Also check what applications get while a rollout withholds other changes, or after a temporary one has ended.
         if state.has(Feature::UnsettledChanges)? {
             finder.include_unsettled(effect.own_view(), edit, intent);
         }
@@ -101,6 +116,11 @@ impl Validator {
         verdict.violations = report.violations;
 
         if is_effective {
+            // The state machine does not parse values, so it takes these findings from the verdict (`reach`). They are
+            // the descendants in which a final key overrides another spelling of a setting, and the patterns of
+            // approver rules that match a setting inside an object or file. `None` means that the search was not
+            // needed, and so read nothing. An empty set means that it found nothing, which holds only while the state
+            // that it read is unchanged.
             let overridden = self.overridden_descendants(state, &effect, edit, started)?;
             let patterns = self.patterns_matched_inside(state, &effect, edit, intent, started)?;
             let mut rollouts = report.rollouts.read;
@@ -132,6 +152,7 @@ impl Validator {
             if let [only] = keys.as_slice() {
                 verdict.live_version = Some(only.before().map_or(0, |origin| origin.version));
             }
+            // A schema that relates keys has read all of them, so any write to the namespace outdates the verdict.
             if !active.schema_set.is_property_only() {
                 verdict.content_revision = Some(state.content_revision(namespace)?);
             }
@@ -197,6 +218,8 @@ impl Validator {
     }
 }
 
+/// Records what the schemas say about each edited key, such as that it is encrypted. A single key uses `rules`, and a
+/// change set `key_rules`. `Verdict::rules_for` reads both.
 fn set_key_rules(verdict: &mut Verdict, mut rules: Vec<(&ConfigKey, KeyRules)>) {
     if rules.len() == 1 {
         verdict.rules = rules.pop().map(|(_, rules)| rules).unwrap_or_default();

@@ -1,5 +1,10 @@
 //! Resolves the compiled schemas for each effective view that an edit affects. Many namespaces usually share few
 //! schemas, so each distinct set is built once.
+//!
+//! A view's schemas are those that its namespace and its ancestors bind, which are their *owners*. Its *applications*
+//! are the segments of its path, as Spring application names: in `/shop/orders`, schemas also check the settings inside
+//! `orders.yml`. A view is a *bystander* if no schema below the edited namespace concerns an edited key, and it then
+//! gets only the schemas from the edited namespace upwards.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -47,6 +52,9 @@ impl<'e> ViewSchemas<'e> {
         };
 
         let mut compiled = Vec::<(Arc<CompiledSchema>, BindingVersion)>::new();
+        // `by_binding` and `by_owner` give an index in `compiled`. A view's `members` are the indexes of its schemas
+        // there, and `by_members` gives the index in `sets`. `schema_bound_at` is part of a binding's identity, because
+        // a schema keeps the meaning that it had at the cluster version at which it was bound.
         let (mut by_binding, mut by_owner, mut by_members) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         let mut bystanders = Bystanders::default();
 
@@ -99,6 +107,7 @@ impl<'e> ViewSchemas<'e> {
             schemas.set_by_view.push((view, set));
         }
 
+        // The verdict lists every owner whose schema relates keys, including those whose schema was not compiled.
         let unlisted = bystanders.cross_key_owners.into_iter();
         let unlisted = unlisted.filter(|owner| !by_owner.contains_key(owner));
         schemas.cross_key_owners.extend(unlisted);
@@ -145,6 +154,7 @@ struct Bystanders<'e> {
 }
 
 impl<'e> Bystanders<'e> {
+    /// Returns whether `view` is a bystander, from the cached summaries of its schemas.
     fn includes<V: Snapshot>(
         &mut self,
         validator: &Validator,
@@ -152,12 +162,15 @@ impl<'e> Bystanders<'e> {
         effect: &Effect,
         view: &'e ViewEffect,
     ) -> Result<bool, ValidationError<V::Error>> {
+        // The shortcut is only for edits of values, not for a change of `final` or `inherit`.
         if effect.is_governance() {
             return Ok(false);
         }
         let edited = effect.own_view();
         for owner in view.schema_owners().filter(|owner| owner.path.is_below(edited.path())) {
             if !self.is_unconcerned.contains_key(&owner.path) {
+                // `reach` describes the keys that the schema can concern, and is `None` if those can be any. After the
+                // filter, it is `Some` only if the schema concerns none of the edited keys.
                 let reach = validator.binding_summary(state, owner, OnMiss::Load)?.reach;
                 let reach = reach.filter(|reach| !edited.keys().any(|it| reach.may_concern(it.key().as_str())));
                 if reach.as_ref().is_some_and(|reach| !reach.is_property_only()) {

@@ -2,6 +2,13 @@
 //! `workflow.warnings` is `deny`.
 //!
 //! `cost` rules out each warning for the simplest requests, so a new one needs a condition there too.
+//!
+//! There are two kinds. *Blocking* warnings, about a change of type, invalid syntax or a key that cannot be rendered,
+//! are the only ones that `deny` refuses. All others only inform reviewers.
+//!
+//! A new value is compared with the *last good* value, which ignores temporary and failed changes. `Baseline` finds it,
+//! and a key has a *stack* there only while it has a temporary change or one in a rollout. `Gate` tells which values
+//! are secret. An `Effect` has each key's origin before and after the change, in the namespace and its descendants.
 
 mod advisory;
 mod cost;
@@ -79,7 +86,8 @@ impl Validator {
         self.warnings_with_names(view, request, effect, may_read, &ById)
     }
 
-    /// Like [`Self::warnings_for_effect`], and calls other requests by their `names`.
+    /// Like [`Self::warnings_for_effect`], and calls other requests by their `names`. `effect` is `None` if the request
+    /// alters no view.
     pub fn warnings_with_names<V: Snapshot>(
         &self,
         view: &V,
@@ -152,6 +160,7 @@ impl Validator {
         if !denies_warnings(view, namespace) {
             return Ok(());
         }
+        // Finding the warnings can be slow, so the caller must repeat this with the full validator.
         if self.is_inline {
             return Err(ValidationError::TakesLong);
         }
@@ -185,6 +194,10 @@ impl Validator {
     }
 
     /// Returns the warnings that block a change under `workflow.warnings: deny`.
+    ///
+    /// A value that returns to the last good one, or repeats the namespace's own old value, has none.
+    /// `checks_portability` adds the warnings about text that common parsers refuse or misread, and about what a merge
+    /// has left behind, such as conflict markers.
     fn blocking_warnings<V: Snapshot>(
         &self,
         baseline: &mut Baseline<'_, V>,
@@ -235,6 +248,7 @@ impl Validator {
             };
 
             let rules = active.as_ref().map(|found| found.schema_set.key_rules(key.as_str()));
+            // `rules` is `None` if the schemas could not be loaded. The value then counts as a secret.
             let put = WrittenValue {
                 key,
                 value: self.host.decrypt_or_original(namespace, key, value),
@@ -242,6 +256,7 @@ impl Validator {
             };
 
             if let Some(old) = old {
+                // The value is unchanged. One that equals an inherited value is still checked, as a new override.
                 if old.origin.is_none()
                     && has_same_content(&self.host.decrypt_or_original(namespace, key, old.value), &put.value)
                 {

@@ -1,4 +1,7 @@
 //! Access to the replicated webhook outbox: reads pending deliveries and their events, and records attempt results.
+//!
+//! A *delivery* is one message that a namespace's webhook target has yet to receive. It refers to an audit event by its
+//! ID. The content is built anew for each attempt, from that event and the current state.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -148,7 +151,10 @@ impl Outbox {
         self.load_content(delivery).map(|(details, _)| details)
     }
 
-    /// Like [`Self::load_event_details`], and also tells whether the event is the outcome of a rollout.
+    /// Loads what the message of `delivery` says, and how a rollout has ended if that is its event. Blocking.
+    ///
+    /// The audit event gives the basic fields. The requester's reason and the changed values are added only for a
+    /// target that receives values, with secrets masked.
     pub(super) fn load_content(&self, delivery: &Delivery) -> Result<(EventDetails, Option<RolloutEnd>), OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
         let audit_event = self.read_audit_event(&delivery.event_id)?;
@@ -160,6 +166,8 @@ impl Outbox {
             return Ok((details, Some(ending)));
         }
         let target = self.find_target(delivery);
+        // A target that does not set `values` receives them only if the cluster was created at version 3 or later, so
+        // that an upgrade does not start sending them.
         let has_values = target.is_some_and(|target| target.values.unwrap_or_else(|| cluster.has_version_3_defaults()));
         self.state.read(|view| {
             let request = audit_event.workflow.as_ref().map(|it| view.request(&it.request_id));
@@ -223,9 +231,11 @@ fn describe_outcome(
     details.cause = event.detail().note;
     // The request stays `Published` whatever the outcome is.
     details.state = None;
+    // The first event of the same log entry is the move of the rollout, and names who made it.
     if let Some(rollout_move) = view.audit_event(event.position.index, 0)? {
         details.actor = rollout_move.actor.principal.to_string();
     }
+    // The event of a request has what is needed already. Only a direct write's keys must be looked up.
     if event.workflow.is_some() {
         return Ok(());
     }
@@ -234,6 +244,7 @@ fn describe_outcome(
         namespace: &event.resource.namespace,
         index: ending.revision,
     };
+    // This maps each written key to its version before the write, so the written version is one higher.
     let bases = write.to_change(view)?.versions;
     if bases.len() > 1 {
         details.keys = u32::try_from(bases.len()).ok();
@@ -250,6 +261,7 @@ fn summarise_changes(
     request: &PublishRequest,
     event: &AuditEvent,
 ) -> Result<Vec<String>, ReadError> {
+    // The message about an undo or expiry shows the reverse diff, from the request's values to the restored ones.
     let is_undo = request.undone.as_ref().is_some_and(|it| it.position == event.position);
     let covered = keys_undone_beneath(gate, event.position.index)?;
     let mut baseline = Baseline::new(gate, &request.namespace)?;
@@ -271,7 +283,10 @@ fn summarise_changes(
     lines.collect()
 }
 
-/// Lists those of the first keys of the log entry at `index` that it has undone beneath a temporary value.
+/// Lists the keys that the log entry at `index` has undone while a later temporary value covers them. Readers keep that
+/// temporary value, so the message says so.
+///
+/// It reads only the first `MAX_CHANGE_LINES` audit events of the entry.
 fn keys_undone_beneath(gate: &Gate<'_, '_>, index: u64) -> Result<Vec<ConfigKey>, ReadError> {
     let mut keys = Vec::new();
     for seq in (0..=u32::MAX).take(MAX_CHANGE_LINES) {

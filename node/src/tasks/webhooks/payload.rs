@@ -96,6 +96,8 @@ impl EventDetails {
     pub fn from_event(event: WebhookEvent, audit_event: &AuditEvent, cluster_id: &ClusterId) -> Self {
         let workflow = audit_event.workflow.as_ref();
         let is_comment = event == WebhookEvent::Commented;
+        // A message about a change set has the number of its keys, in place of a key and a version. The exception is a
+        // comment on one of its keys, which names that key.
         let is_about_key = is_comment && audit_event.resource.key.is_some();
         let keys = workflow
             .and_then(|workflow| workflow.set_size)
@@ -193,6 +195,11 @@ impl EventDetails {
     }
 
     /// A fixed headline that contains no user input.
+    ///
+    /// One `WebhookEvent` stands for several situations. For example, `Rejected` is also sent when a recovery withdraws
+    /// a standby change, when the leader finds that one cannot be activated, and when an approved request can no longer
+    /// be published. The state, the actor and `cause` tell them apart, so the arms with a guard must precede the plain
+    /// arm of their event. An action that the leader takes by itself has the actor `Principal::nodes`.
     fn title(&self) -> &'static str {
         let is_by_leader = self.actor == Principal::nodes().to_string();
         match self.event {

@@ -1,5 +1,14 @@
 //! Implements `confman_core`'s `StateView` over any source of rows: a database snapshot, the latest rows, or a staged
 //! batch.
+//!
+//! A config key has up to three kinds of rows. The history has one for each *version*. The *live row* exists while the
+//! key has a value, and holds a copy of the live version (`Inline`), or only its number if it is large (`Stored`). The
+//! *entry* holds the rest, such as metadata or the fact of a deletion. A *plain* entry would say no more than the live
+//! row, and is not stored. A *described* entry is any other.
+//!
+//! *Held* values make a view show some keys at an earlier version, as for a reader from whom a rollout withholds a
+//! change. The held version 0 means that the key has no value for that reader. `live_keys` and `has_key_with_prefix`
+//! ignore held values, while `list_keys` applies them.
 
 use std::sync::Arc;
 
@@ -47,6 +56,7 @@ pub trait RowSource {
     }
 }
 
+/// Parses the config key from the key of a live row, or of an entry row, whose prefix has the same length.
 pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {
     let prefix = keys::live_values_prefix(namespace, "").len();
     let text = row_key.get(prefix..).and_then(|key| std::str::from_utf8(key).ok());
@@ -93,6 +103,7 @@ impl<R: RowSource> View<R> {
             .raise_fault_if_corrupt(found.ok_or(ReadError::Missing { prefix }))
     }
 
+    /// Returns the version that `row` holds, or loads the one that it names from the history.
     pub(crate) fn resolve_live_row(
         &self,
         namespace: &NamespacePath,
@@ -337,6 +348,8 @@ impl<R: RowSource> StateView for View<R> {
     }
 
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, ReadError> {
+        // The live row may not be the version to show. Without held values, the head is read without decoding the
+        // value.
         if self.0.held_values().is_some() {
             return Ok(self.get_live_version(namespace, key)?.map(|version| version.head()));
         }
@@ -386,6 +399,7 @@ impl<R: RowSource> StateView for View<R> {
         let live = self
             .0
             .get_record(Family::State, &keys::live_value_key(namespace, key))?;
+        // The live row shows that this is the live version and never expires, so the history need not be read.
         if live == Some(PermanentLiveVersion(Some(number))) {
             return Ok(None);
         }
@@ -397,6 +411,7 @@ impl<R: RowSource> StateView for View<R> {
     }
 
     fn comments(&self, id: &RequestId) -> Result<Vec<Comment>, ReadError> {
+        // Comments are numbered from 1, and the first missing number ends the list.
         let load = |number| self.0.get_record(Family::State, &keys::comment_key(id, number));
         (1..=u64::MAX).map_while(|number| load(number).transpose()).collect()
     }

@@ -1,5 +1,9 @@
 //! Advisory warnings about a change's effect on clients, other namespaces or a later undo. They only inform
 //! reviewers: `workflow.warnings: deny` ignores them.
+//!
+//! `advisory_warnings` is for a request, and `write_warnings` for a direct write. `may_warn_about_write` lets most
+//! direct writes skip the latter, so a new warning there needs a condition in both. `may_read` decides which other
+//! namespaces a message may name.
 
 use confman_core::cluster_version::{EFFECTIVE_VIEWS_VERSION, Feature};
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
@@ -28,6 +32,9 @@ use crate::large_work;
 
 /// Warns if `effect` changes inherited values in descendants without `workflow.protectInherited` that are frozen or
 /// require more than `approvals` approvals.
+///
+/// A warning belongs to a key, so this takes the first changed key that the reader may know of. Without one, it takes a
+/// key that Spring may merge into a descendant's override, or else does not warn.
 pub(super) fn unprotected_descendant_warning<V: Snapshot>(
     state: &V,
     effect: &Effect,
@@ -69,6 +76,8 @@ pub(super) fn unprotected_descendant_warning<V: Snapshot>(
 }
 
 impl Validator {
+    /// Returns the advisory warnings about the values of `request`. `earlier` has the warnings found so far, so that
+    /// one mistake in a key's name is not reported twice.
     pub(super) fn advisory_warnings<V: Snapshot>(
         &self,
         state: &V,
@@ -88,6 +97,8 @@ impl Validator {
         warnings.extend(self.escaping_edit_warnings(state, &request.namespace, edit));
 
         let has_undo = request.terms.allows_undo();
+        // The rest needs the descendants' schemas, which are costly to load. It concerns only a request that can be
+        // undone or expires, and a secret that descendants inherit.
         if !has_undo && (effect.descendants().is_empty() || !request.has_masked_values()) {
             return Ok(warnings);
         }
@@ -109,6 +120,8 @@ impl Validator {
             ("an undo", "an undo will be refused")
         };
 
+        // Secrets stay out of `ConfigMap`s, so a rollout of those tests the change only if one of its keys is no
+        // secret.
         let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.is_masked());
         let has_late_undo = state.has(Feature::LateUndo)?;
         warnings.extend(auto_undo_warning(request, effect, is_projected, has_late_undo));
@@ -124,6 +137,8 @@ impl Validator {
             }
         }
 
+        // Validate the reverse of the edit. An undo may restore most violations, but not those that `forbids_undo`
+        // names, such as a change of an immutable key.
         let report = ViolationFinder::new(self, state, edit, ValidationPurpose::LaterUndo).run(&schemas, may_read)?;
         let forbidding = report.violations.iter().find(|it| forbids_undo(it));
         let worst = forbidding.or(report.violations.first());
@@ -159,6 +174,7 @@ impl Validator {
         });
 
         let schemas = ViewSchemas::new(self, state, &effect)?;
+        // A direct write has 0 approvals.
         let mut warnings = Vec::from_iter(unprotected_descendant_warning(
             state,
             &effect,
@@ -237,6 +253,8 @@ pub fn may_warn_about_write<V: Snapshot>(
     key: &ConfigKey,
     value: Option<&ConfigValue>,
 ) -> Result<bool, V::Error> {
+    // The conditions cover, in order: lists, Key Vault references (which an encrypted value may be), failed changes,
+    // standby changes, and descendants that have a schema or lack `workflow.protectInherited`.
     let is_suspect = |value: &ConfigValue| value.is_encrypted() || key_vault_reference(value).is_some();
     if written_list(key, value).is_some() || value.is_some_and(is_suspect) || has_past_failures(state, namespace, key)?
     {
@@ -279,10 +297,14 @@ fn auto_undo_warning(
     let (safeguards, path) = (namespace.settings.safeguards(), &namespace.path);
     // The operator runs rollouts and watches only for namespaces managed by a `ConfigNamespace` object.
     let is_managed = namespace.claim.is_some();
+    // The operator sets `SOAK_LABEL` if there is any rollout, even one of only projections, which never sees a secret.
+    // `has_watch` is `spec.watch` or `spec.rollout`, which monitor any change.
     let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
     let has_watch = is_managed && (safeguards.watch.is_some() || safeguards.rollout.is_some());
 
     let (code, message) = if has_watch || (has_rollout && is_projected) {
+        // With `Feature::LateUndo`, an automatic undo outlasts the request's own window, so the namespace's maximum is
+        // the limit.
         let (limit, window) = if has_late_undo {
             let workflow = effective_workflow(iter_lineage(effect.own_view().lineage()));
             ("workflow.maxUndoWindow", workflow.effective_max_undo_window())
@@ -296,7 +318,8 @@ fn auto_undo_warning(
         );
         (Warning::UNDO_WINDOW_TOO_SHORT, message)
     } else {
-        // `workflow.autoUndo` also reaches namespaces that nothing monitors.
+        // Warn only if the requester asked for `autoUndo`. The default from `workflow.autoUndo` also reaches namespaces
+        // that nothing monitors.
         request.spec().filter(|spec| spec.terms.auto_undo)?;
         let why = if has_rollout {
             "rollouts do not project secrets".to_owned()

@@ -1,5 +1,9 @@
 //! Recognises the requests whose warnings take less time to compute than a switch to a blocking thread. Most of them
 //! have none, which the old and the new value show without the request's effect.
+//!
+//! A request passes two filters. `simply_replaced_version` rejects it if its warnings could be slow to compute, and the
+//! caller then uses a blocking thread. `may_warn_about_replacement` tells whether they must be computed at all. A new
+//! kind of warning must be caught by one of the two, or simple requests silently lose it. Debug builds assert that.
 
 use std::borrow::Cow;
 
@@ -62,6 +66,10 @@ impl Validator {
         let namespace = &request.namespace;
         let is_small =
             |value: Option<&ConfigValue>| value.is_some_and(|it| it.canonical_bytes().len() <= MAX_VALUE_BYTES);
+        // Each condition excludes work that needs more than the two values. In order: parsing a large value, validating
+        // a later undo, comparing a list with the inherited one, compiling a schema or checking a file's content,
+        // loading which keys are secret, checking descendants, checking this or another standby change, the handover of
+        // a Consul folder (`created_over_keys`), changes in a rollout, and the key's earlier failures (`outcomes`).
         let is_simple = is_small(change.value)
             && !request.terms.allows_undo()
             && written_list(change.key, change.value).is_none()
@@ -108,6 +116,7 @@ impl Validator {
         live: &Version,
     ) -> bool {
         let namespace = &request.namespace;
+        // The checks below need the plain text, so a protected value always takes the full computation.
         let plain = change.value.filter(|value| value.protection().is_none());
         let Some((old, value)) = ComparedValue::from_version(live, namespace).zip(plain) else {
             return true;
@@ -116,7 +125,8 @@ impl Validator {
         let depends_on_history = change.to_version.is_some()
             || change.base_version != live.number
             || live.published_by == Principal::operator();
-        // Hiding a value never adds a warning.
+        // The checks below use their strictest arguments: the value is not treated as a secret, which never adds a
+        // warning, portability is checked, and no problem is excused because the old value has it too.
         let put = WrittenValue {
             key: change.key,
             value: Cow::Borrowed(value),

@@ -1,4 +1,11 @@
 //! Warns about a value that repeats a change which has failed.
+//!
+//! For example, a line in a file crashed the canary, and the next request edits another line but keeps the bad one. A
+//! failure is found in one of three places. While a rollout still withholds the change, it is in the key's *stack*: the
+//! values that readers can have, newest first, each called a *layer*. Afterwards the key's entry remembers it
+//! (`past_failures`). And `undone_warning` recognises an automatic undo from the key's versions.
+//!
+//! `Remains` says which parts of the failed change a value has kept, and which it has edited.
 
 use confman_core::entry::VersionFailure;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -34,7 +41,11 @@ pub(super) fn request_warnings<V: Snapshot>(
     Ok(warnings)
 }
 
-/// Warns about each failed change that `value` keeps or edits. It `is_stored` if it is that of an earlier version.
+/// Warns about each failed change that `value` keeps or edits, in the key's own namespace or in an ancestor. A `value`
+/// of `None` is a deletion.
+///
+/// `is_stored` is true if `value` is that of an earlier version, as in a rollback. Only then is a secret compared with
+/// past failures, since the result could otherwise confirm a guess.
 pub(super) fn failure_warnings<V: Snapshot>(
     baseline: &mut Baseline<'_, V>,
     key: &ConfigKey,
@@ -45,10 +56,12 @@ pub(super) fn failure_warnings<V: Snapshot>(
     let mut messages = Vec::new();
     for stack in baseline.stacks(key)? {
         let is_own = stack.namespace() == Some(baseline.namespace);
+        // A deletion can repeat only a change of the namespace's own value.
         if (value.is_none() && !is_own) || !stack.changes().any(|unsettled| unsettled.change.has_failed()) {
             continue;
         }
         let is_secret = baseline.has_secrets(key, &stack)?;
+        // These are the changes in the stack whose edits `value` still contains.
         let carried = baseline.carried_changes(key, &stack, value)?;
         for (layer, failed) in stack.unsettled.iter().rev().filter(|(_, it)| it.change.has_failed()) {
             let problem = if is_secret {
@@ -135,6 +148,8 @@ fn undone_warning<V: Snapshot>(
     request: &PublishRequest,
     change: &RequestedChange<'_>,
 ) -> Result<Option<Warning>, V::Error> {
+    // An automatic undo is a permanent version by the operator, and the failed version is the one before it. So the
+    // request must build on version 2 or later. A secret is not compared.
     if change.base_version < 2 || change.is_masked() {
         return Ok(None);
     }

@@ -1,5 +1,10 @@
 //! Finds the keys that override a setting of a standby change: in any spelling, as a member of an object, or in a Spring
 //! file. Of a secret, only the key is compared.
+//!
+//! A *switch* is a standby change, such as a kill switch, and a *setting* is a name as Spring reads it. If a switch
+//! sets `checkout.enabled` in `/shop`, and `application.yml` in `/shop/eu` has that setting too, an activation does not
+//! reach the Spring clients of `/shop/eu`. `KeyProperties::outranks` has Spring's order of precedence. The public
+//! functions return keys of the switch, and call the overriding key `other` or `key`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +23,7 @@ use crate::{Gate, MAX_KEYS, large_work};
 /// The settings that a standby change or its activation changes.
 pub struct Switch<'r> {
     namespace: &'r NamespacePath,
+    /// All keys of the request, including the final ones.
     listed: BTreeSet<&'r ConfigKey>,
     /// Its keys, except the final ones, which nothing overrides.
     keys: Vec<KeyProperties<'r>>,
@@ -26,6 +32,10 @@ pub struct Switch<'r> {
 }
 
 impl<'r> Switch<'r> {
+    /// Finds the settings in which `request` differs from the last good values.
+    ///
+    /// A switch that changes one line of a file thus has that setting and the key's own name, but not the file's other
+    /// settings.
     pub fn load<V: Snapshot>(gate: &Gate<'_, V>, request: &'r PublishRequest) -> Result<Self, V::Error> {
         let namespace = &request.namespace;
         let mut history = History::new(gate.view);
@@ -132,11 +142,16 @@ impl<'r> Switch<'r> {
         overridden
     }
 
+    /// Returns false if the name of `key` shows that it overrides no setting of the switch, so that its value need not
+    /// be loaded.
     fn may_share_setting(&self, path: &NamespacePath, key: &ConfigKey) -> bool {
+        // The switch replaces its own keys, so they do not compete with it.
         if path == self.namespace && self.listed.contains(key) {
             return false;
         }
         let name = setting_name(key.as_str());
+        // An object `db` can hold any setting that starts with `db`, and a Spring file any at all. An item of a list
+        // overrides the whole list, whose name `override_unit` returns.
         let next = self.by_name.range(name.override_unit().to_owned()..).next();
         next.is_some_and(|(own, _)| own.starts_with(name.override_unit()))
             || is_spring_file(key.as_str(), path.segments())
@@ -155,6 +170,8 @@ impl<'r> Switch<'r> {
     }
 }
 
+/// Returns the settings that differ between the old and new `values` of `key`. Only objects, arrays and Spring files
+/// are looked into.
 fn parse<'a>(namespace: &'a NamespacePath, key: &'a ConfigKey, values: [Option<&ConfigValue>; 2]) -> KeyProperties<'a> {
     let [old, new] = values.map(|value| value.filter(|value| spring_may_merge(key, value)));
     large_work::run_on(old.into_iter().chain(new), || {

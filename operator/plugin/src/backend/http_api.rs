@@ -133,6 +133,7 @@ pub(crate) async fn report_submission(
             tokio::time::sleep(POLL_INTERVAL).await;
             match get_request(nodes, request.id.as_str()).await {
                 Ok(read) => request = read,
+                // The nodes are unreachable or failing for now, so keep polling.
                 Err(failure) if failure.kind == FailureKind::Runtime => {}
                 Err(failure) => return Err(failure),
             }
@@ -193,14 +194,19 @@ pub(crate) async fn send_decision(
         decided = get_request(nodes, id.as_str()).await.unwrap_or(decided);
     }
     print_outcome(options, &decided, Some(decision))?;
+    // Warn about later changes that contain this request's values, and so keep them in effect after an undo.
     carriers::print(nodes, carriers::of_request(&decided));
     if decided.state == RequestState::Published && decision != Decision::Undo {
+        // Say what the change still waits for in a rollout before all applications get it.
         waiting::print(&Box::pin(waiting::for_readers(nodes, &decided.namespace, Some(id.as_str()))).await);
     }
     Ok(decided)
 }
 
-/// Like [`select::find_object`], among the requests of the nodes.
+/// Returns the request called `name`, or without a name the only one on which the caller can make `decision`.
+///
+/// Without a decision, every open request qualifies, except an approved standby change. [`select::find_object`] does
+/// the same for Kubernetes objects.
 pub(crate) async fn find_request(
     nodes: &NodeConnection,
     name: Option<&str>,
@@ -232,6 +238,8 @@ pub(crate) async fn find_request(
         Some(Decision::Approve | Decision::Reject | Decision::Publish) => {
             filter.waiting_for_me = true;
             let mut waiting = inbox::list_open(nodes, filter).await?;
+            // `publish` takes the approved requests that wait only for manual publishing. `approve` and `reject` take
+            // the others.
             let awaits_publisher = |item: &PublishRequestItem| {
                 item.state == RequestState::Approved && item.waiting.is_none() && !is_standby(item)
             };
