@@ -115,6 +115,10 @@ pub(crate) fn is_submitted_by_machine(request: &PublishRequest, identity: &Ident
 }
 
 /// The approvals that `request` needs without pull requests: the stricter of the policy at submission and the current one.
+///
+/// An unreviewed request stays at 0 only while its authors may still publish alone. `new_root_admins` is set on a
+/// request that turns review on. An unreviewed governance change that has lost its exemption needs one approval, or two
+/// if a machine submitted it. Any other governance change keeps the number that it has recorded.
 pub(crate) fn required_in_confman(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -157,6 +161,8 @@ pub fn current_evidence<'a>(
 pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
     let native = count_native_approvals(request, lineage, identity);
     let counts = count_each_pull_request(request, lineage, identity, &native);
+    // Report the pull request that lacks the most people, with the unmet rules of all of them. The comparison is that
+    // of `required - approvers` on both sides, arranged so that it cannot underflow.
     let weakest = counts.into_iter().reduce(|one, other| {
         let lacks_more =
             usize::from(other.required) + one.approvers.len() >= usize::from(one.required) + other.approvers.len();
@@ -170,6 +176,8 @@ pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>
         weaker.missing_native = weaker.missing_native.max(stronger.missing_native);
         weaker
     });
+    // Two requirements apply to the request as a whole: the rules for machines, and the approval by an ancestor's admin
+    // of a change that accepts more deploys.
     let mut approvals = weakest.unwrap_or(native);
     approvals
         .unmet_rules
@@ -241,6 +249,8 @@ fn count_with_pull_request(
 ) -> Approvals {
     let forge_approvals = pull.current_approvals(identity);
     let may_review = |actor: &Actor| can_review(request, lineage, actor);
+    // If one of the writers has submitted the request in their own name, they answer for all of it, and the other
+    // writers may approve. Otherwise a team in which everyone wrote a part could not review it.
     let is_adopted = writers::is_adopted(request, identity);
     let pull_writers = pull.record.mapped_contributors(identity).filter(|_| !is_adopted);
     let contributors: Vec<_> = request.contributors.iter().chain(pull_writers).collect();
@@ -258,12 +268,14 @@ fn count_with_pull_request(
 
     // There are two ways to count. Accounts with an alias add to the approvals in Confman; the others count only
     // together with approvals on the forge.
+    // `persons` has those whose approvals in Confman count for this pull request, so this selects their steps.
     let counted_steps = request
         .approvals()
         .filter(|step| resolve_step_authors(identity, step).is_subset(&persons));
     let (aliased, mut members): (Vec<_>, Vec<_>) = forge_approvals
         .iter()
         .partition(|it| identity.aliases.contains_key(&it.login));
+    // If a contributor has no known account on the forge, any member without an alias could be that contributor.
     members.retain(|_| find_person_without_account(request, identity, &pull.record.forge).is_none());
     let aliased = || aliased.iter().copied().map(Approval::from_forge);
     let mixed = Candidates {
@@ -297,6 +309,8 @@ fn count_with_pull_request(
         min_native + usize::from(min_native > 0 && unaliased_writers().any(|it| pull.members.contains_key(it)));
 
     let count = |candidates: &Candidates<'_>, are_writers_distinct: bool| {
+        // A machine's request needs an extra approval so that as many people are involved as in a person's. A human
+        // author is that extra person, provided that no writer could also be one of the counted approvers.
         let drops_extra =
             are_writers_distinct && pull.record.has_human_author && is_submitted_by_machine(request, identity);
         Approvals {
@@ -446,6 +460,7 @@ fn count_native_approvals(
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
 ) -> Approvals {
+    // A request that turns review on is approved by the root admins that it names.
     if request.awaits_new_admins() {
         return new_admins::count_approvals(request, lineage, identity);
     }
@@ -465,6 +480,7 @@ fn count_native_approvals(
     };
 
     // Publishers may give only the extra approvals. Admins must still give those that every governance change needs.
+    // That is one admin, or two if a machine submitted the request.
     let has_enough_admins = || {
         let is_admin = |actor: &Actor| {
             is_authorized(iter_lineage(lineage), actor, Action::Govern)
@@ -481,10 +497,13 @@ fn count_native_approvals(
     Approvals {
         approvers,
         persons,
+        // `has_human_writers` is true only if more than one approval is required, so at least one remains.
         required: required - u8::from(has_human_writers(request, lineage, identity)),
         has_all_sides: match request.subject {
             // An unreviewed request, or a recovery of root admins.
             _ if required == 0 => true,
+            // `needs_admin` is true for a final value that overrides a descendant's, and for a governance change that
+            // alters values which need extra approvals. Publishers can review both, but not without admins.
             Subject::Key(_) => !request.needs_admin() || has_admins(),
             Subject::Governance(_) => has_admins() && (!request.needs_admin() || has_enough_admins()),
         },

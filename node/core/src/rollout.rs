@@ -3,6 +3,11 @@
 //! Publishing stays atomic. A namespace with a rollout lists the changes that have not finished their bake, each with
 //! what it replaced. An application is served the live state without the changes that it may not have yet, so its view
 //! is always the last good one plus whole changes.
+//!
+//! That list is the ledger, a `Rollout`, and each entry is a `WithheldChange`; `namespace/rollout_record.rs` explains
+//! their fields. An `Attempt` is one pass of some changes through the stages and the bake. A `RolloutScope` says which
+//! settings a ledger runs: `spec.rollout` for HTTP readers, the rollouts of projections, both, or only `spec.watch`. A
+//! `lineage` is a namespace and its ancestors, nearest first.
 
 mod batch;
 mod change;
@@ -82,6 +87,8 @@ impl ConfigNamespace {
     }
 
     /// Whether inherited values can reach the applications of a ledger with this `scope`.
+    ///
+    /// A ledger that runs only projections gets them if a projection includes inherited values, or if there is a watch.
     pub fn rolls_out_inherited(&self, scope: RolloutScope) -> bool {
         scope != RolloutScope::ConfigMaps
             || self.settings.labels.contains_key(EFFECTIVE_PROJECTIONS_LABEL)
@@ -98,6 +105,7 @@ impl Attempt {
     /// When the soak or bake ends by the nodes' own clock, after which one publisher can promote. `None` if only the
     /// operator can tell, because there is health to observe.
     pub fn planned_end(&self, plan: &RolloutPlan) -> Option<Timestamp> {
+        // An urgent change soaks for a fixed short time in each stage. `stage` is `None` during the bake.
         if self.is_urgent && self.stage.is_some() {
             return Some(PublishingOptions::URGENT_SOAK.end_from(self.since));
         }

@@ -72,6 +72,10 @@ impl Flattening<'_> {
         false
     }
 
+    /// Adds the leaves of `node`, whose joined name is `name`, to `flat`.
+    ///
+    /// `message` holds the one note per file about a name that would not survive a nested export. `lists` collects the
+    /// names of lists, so that the import can delete the items that a longer live list has beyond the new one.
     fn flatten_node(
         self,
         name: String,
@@ -90,6 +94,8 @@ impl Flattening<'_> {
         // Past a limit the import is rejected anyway, so stop flattening.
         let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::MAX_KEYS;
         let (separator, Node { line, text_line, value }) = (self.separator, node);
+        // A null also replaces a live list of its name. With the separator, `hosts.0` counts as an item just as
+        // `hosts[0]` does. For a null, only `arrays=index` says that such numbers are indexes rather than names.
         if is_within_limits && matches!(value, Value::List(_) | Value::Null) {
             let has_indexes = self.arrays == ArrayStyle::Index || value != Value::Null;
             lists.add_list(&name, has_indexes.then_some(separator));
@@ -200,6 +206,9 @@ impl Flattening<'_> {
     fn nest_leaves(self, leaves: &[Leaf<'_>], depth: usize) -> Map<String, Json> {
         let mut members = Map::new();
         for group in leaves.chunk_by(|one, other| one.0[depth] == other.0[depth]) {
+            // A key that ends at this segment sorts first in its group. If there is one, the segment has a value and
+            // cannot also be an object, so the keys below it keep their joined names. The same happens if
+            // `take_collection` finds neither a list nor an object, and leaves them in `below`.
             let (path, value) = &group[0];
             let (name, has_value) = (path[depth], path.len() == depth + 1);
             let mut below = self.nest_leaves(&group[usize::from(has_value)..], depth + 1);

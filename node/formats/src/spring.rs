@@ -147,6 +147,11 @@ pub fn build_property_sources(
 }
 
 /// Builds the property sources for `target`. Both `layers` and the result have the highest precedence first.
+///
+/// `target` has the applications and active profiles that the client asked for. The keys first become groups in order
+/// of precedence. Final keys are enforced before the unreadable keys are dropped, so that a final key locks its
+/// properties whether or not the caller may read it. Neighbouring groups with the same source name then form one
+/// source.
 pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<OrderedSource>, SpringError> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
     let mut groups = Vec::<PropertyGroup<'_>>::new();
@@ -154,6 +159,7 @@ pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<
         for group in build_layer_groups(layer, target, &mut flattener)? {
             // As in Spring, a shared application-prod.yml takes precedence over an application's own files. It never
             // takes precedence over a plain key of a nearer namespace.
+            // The group goes right after the last one that outranks it, which is the end unless it is for a profile.
             let ranks_higher = |other: &PropertyGroup<'_>| {
                 let is_nearer_key = other.document.is_none() && other.layer.namespace != layer.namespace;
                 !group.is_profile_specific || other.is_profile_specific || is_nearer_key
@@ -164,6 +170,8 @@ pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<
     }
     enforce_final(&mut groups);
     drop_hidden(&mut groups)?;
+    // These two concern keys with slashes, such as `hosts/0`. They lose to the same property in Spring's own spelling,
+    // and the items of one list are moved into one source, because Spring binds a list from only one.
     nested::drop_duplicates(&mut groups);
     nested::gather_lists(&mut groups, target);
     let mut sources = Vec::<OrderedSource>::new();
@@ -275,6 +283,8 @@ fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
         }
         for group in groups.iter_mut() {
             let (group_namespace, key) = (&group.layer.namespace, group.key);
+            // A descendant loses its own version of a final key, and every property within a locked object or list. The
+            // other keys of the same namespace lose only the very properties that a final key sets.
             if group_namespace.is_below(namespace) {
                 let is_locked = |name: &str| {
                     let name = property_name(name);
@@ -295,6 +305,7 @@ fn drop_hidden(groups: &mut Vec<PropertyGroup<'_>>) -> Result<(), SpringError> {
     if groups.iter().all(|group| group.key.is_visible) {
         return Ok(());
     }
+    // Groups come in order of precedence, so an unreadable key is harmless if earlier readable ones override all of it.
     let mut provided = BTreeSet::new();
     for group in groups.iter() {
         let mut names = group.properties.keys().map(|name| override_unit(name));

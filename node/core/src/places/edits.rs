@@ -4,6 +4,10 @@
 //! change, and a `later` one. If a change sets `db.pool` from 10 to 50, the fate of that edit is `Kept` in a later
 //! value with 50, `Dropped` with 10, and `Edited` with 20. Rollouts use this to tell a value that repeats a failed
 //! change from one that may fix it.
+//!
+//! An outline is a value that has been read into its places. Where variables are called `was`, `became` and `is`, they
+//! belong to `before`, `after` and `later`. `Rules::Legacy` replays the log of cluster version 7. The result decides
+//! what apply does, so a change of the comparison needs new `Rules` and a new cluster version.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -49,6 +53,7 @@ impl Edits {
     }
 
     pub(crate) fn between_outlines(key: &ConfigKey, before: Arc<Outline>, after: Arc<Outline>) -> Self {
+        // Renumber the unnamed list items of `after`, so that an item that has only moved keeps its place.
         let after = after.matched_to(&[&before]).map_or(after, Arc::new);
         let is_whole = before.form == Form::Opaque || matches!(after.form, Form::Opaque | Form::Absent);
         let mut places = if is_whole {
@@ -56,6 +61,8 @@ impl Edits {
         } else {
             edited_places(&before, &after)
         };
+        // If the values differ although no setting does, one stand-in place represents the difference.
+        // `Place::default()` is the whole value.
         let scope = if !places.is_empty() || before.digest == after.digest {
             Scope::Settings
         } else if before.form != Form::Structured || after.form != Form::Structured {
@@ -133,6 +140,10 @@ impl Edits {
     }
 
     /// Leaves out the places that the change left as `other` has them.
+    ///
+    /// Callers pass the value from before a series of changes, so that an edit which only returns to it does not count.
+    /// A place also stays if `other` lacks its whole block, which is not the same as having the block without the
+    /// setting.
     pub(crate) fn beyond(mut self, other: &Outline) -> Self {
         if self.scope == Scope::Settings && other.form != Form::Opaque {
             let matched = other.matched_to(&[&self.after, &self.before]);
@@ -164,6 +175,8 @@ impl Edits {
     /// values, which `Outline::matched_to` does.
     fn fates_in_matched(&self, later: &Outline) -> Vec<Fate> {
         let (before, after) = (&*self.before, &*self.after);
+        // The first four arms settle all places at once, whatever the scope. Encrypted or erased content counts as
+        // kept, since nothing shows that it has dropped the change.
         let of_all = match self.scope {
             _ if later.digest == after.digest => Fate::Kept,
             _ if later.digest == before.digest => Fate::Dropped,
@@ -182,6 +195,7 @@ impl Edits {
         vec![of_all; self.places.len()]
     }
 
+    /// Judges each place by its values and by the order of its entries. The fate that is closer to `Kept` wins.
     fn fates_of_settings(&self, later: &Outline) -> Vec<Fate> {
         let sides = [&*self.before, &*self.after, later];
         let mut moves = None;
@@ -189,6 +203,8 @@ impl Edits {
         for place in &self.places {
             let [was, became, is] = sides.map(|side| side.at(place));
             let mut found = fate::of_values(&was.values, &became.values, &is.values);
+            // If `later` has renamed the block, an added setting looks dropped, and a removed one looks as if it stayed
+            // removed. `Moves` looks for the setting in the other blocks.
             if fate::differ(&was.values, &became.values) && (found != Fate::Kept || !later.has_block_of(place)) {
                 found = moves.get_or_insert_with(|| Moves::find(sides)).correct(place, found);
             }
@@ -296,8 +312,10 @@ fn edited_places(before: &Outline, after: &Outline) -> Vec<Place> {
     edited.into_iter().map(|(place, _)| place.clone()).collect()
 }
 
+/// Returns whether one place has other values, or has its entries in another order.
 fn is_edited(before: &Content, after: &Content) -> bool {
     // Where a block is filled or emptied, the edits are those of its settings.
+    // `db:` without entries has one value, and is no block. Gaining or losing that value is not a second edit.
     let is_filled = !before.is_block && after.is_block && after.values.is_empty() && before.values.len() == 1;
     let is_emptied = before.is_block && before.values.is_empty() && after.values == [""];
     (fate::differ(&before.values, &after.values) && !is_filled && !is_emptied)

@@ -76,11 +76,15 @@ impl<'o> Moves<'o> {
     pub(super) fn correct(&self, place: &Place, fate: Fate) -> Fate {
         let [before, after, later] = self.sides;
         let (counts, name) = (self.tally_at(place), place.name_id());
+        // A setting that the change removed has no new value to look for.
         if after.at(place).values.is_empty() {
             return self.correct_removal(place, fate);
         }
         // Renaming a block that the change itself has named may be the fix.
         let is_block_gone = before.has_block_of(place) && !later.has_block_of(place);
+        // Look elsewhere in `later` for each value that the change added. It is kept if it has arrived in a sibling
+        // that is known only by position, or in a new block while its own block is gone. If it has arrived anywhere
+        // else and its own place is gone, it counts as edited at least.
         let mut corrected = fate;
         for (value, _) in counts.into_iter().filter(|(_, [was, became, _])| became > was) {
             let in_new_block = self.arrivals.get(&(name, value));
@@ -103,6 +107,8 @@ impl<'o> Moves<'o> {
         let [was, became, is] = self.totals.get(&place.kind()).copied().unwrap_or_default();
         if (before.at(place).is_positional || later.at(place).is_positional) && became < was {
             // Another block may have taken the position, so no more blocks may lack the setting than before.
+            // `had` and `has` count the blocks, and `was` and `is` the values in them. The test is
+            // `has - is > had - was`, arranged so that it cannot underflow.
             let [had, _, has] = self.blocks_around(place);
             if is + had < was + has {
                 return Fate::Kept;
@@ -118,6 +124,7 @@ impl<'o> Moves<'o> {
         fate
     }
 
+    /// Counts, for each side, the blocks of the same kind as the one that encloses `place`.
     fn blocks_around(&self, place: &Place) -> [usize; 3] {
         let counts = place.parent().and_then(|block| self.blocks.get(&block.kind()));
         counts.copied().unwrap_or_default()

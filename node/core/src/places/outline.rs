@@ -124,6 +124,10 @@ impl Outline {
         if self.rules == Rules::Legacy || self.form != Form::Structured || !needs_matching {
             return None;
         }
+        // A group is the items or blocks that share a path. The outline is built again from the same tree, and the
+        // closure is asked for the identity of each item, in the order of the text. At the first item of a group, it
+        // matches the whole group. The enclosing items have been renumbered by then, so `group` is the path that the
+        // `known` outlines use, whereas `own_group` is the path in `self`.
         let groups_by_first_node: BTreeMap<_, _> = self.groups.iter().map(|(id, group)| (group[0].node, *id)).collect();
         let mut identities = BTreeMap::new();
         let outline = Self::of_source(Arc::clone(&self.source), self.rules, |node, group| {
@@ -248,6 +252,7 @@ impl Outline {
         Self::of_source(Arc::new(source), rules, |_, _| None)
     }
 
+    /// Builds the outline of a tree. `recognise` can give an item or block another number than its position.
     fn of_source(source: Arc<Source>, rules: Rules, recognise: impl FnMut(usize, Group) -> Option<usize>) -> Self {
         let nodes = &source.tree.nodes;
         let (locations, groups) = locate(nodes, &find_names(nodes), recognise);
@@ -276,6 +281,8 @@ impl Outline {
         }
     }
 
+    /// Records `node` at its place. The heading of a block adds its lines but no value, and the start of a document
+    /// adds neither.
     fn add(&mut self, node: &Node, location: &Location) {
         let place = &location.place;
         let content = self.contents.entry(place.clone()).or_default();

@@ -1,4 +1,9 @@
 //! Reads a text into a tree. The readers accept anything: what they do not understand stays a plain line.
+//!
+//! The module `places` uses the tree to tell which setting of a file a change has edited. For example, the YAML lines
+//! `db:` and `pool: 10` below it give a member `db` with the child `pool`, whose value is `10`. Nodes are kept in one
+//! list, and a `usize` called `parent` or `node` is an index into it. Replaying the Raft log must give the same tree in
+//! every release, which is why no parser library is used.
 
 mod braces;
 mod flow;
@@ -63,6 +68,8 @@ impl Tree {
         tree
     }
 
+    /// Chooses a reader, which adds the nodes of `lines` below `parent`. A known extension decides, and otherwise the
+    /// text does.
     fn read(&mut self, parent: usize, name: &str, lines: &[Line<'_>]) {
         let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
         let code = || lines.iter().map(|(_, line)| split_comment(line, &["#", "//"]).0);
@@ -74,8 +81,11 @@ impl Tree {
             "json" => flow::read(self, parent, lines),
             "properties" => sections::read_properties(self, parent, lines),
             "env" | "ini" | "toml" => sections::read(self, parent, lines),
+            // The last argument makes the first word of a plain line, such as `maxmemory 1gb`, the name of a setting.
             "yaml" | "yml" => indented::read(self, parent, lines, true),
             "hcl" | "tf" | "tfvars" => braces::read(self, parent, lines),
+            // The first match wins. `<<` starts a heredoc or a YAML merge key rather than XML, and `[name]` is the
+            // heading of a section rather than a JSON list.
             _ if first.starts_with('<') && !first.starts_with("<<") => xml::read(self, parent, lines),
             _ if first.starts_with(['{', '[']) && !sections::is_heading(first) => flow::read(self, parent, lines),
             _ if has_braces() && !sections::is_heading(first) => braces::read(self, parent, lines),
@@ -134,6 +144,8 @@ impl Tree {
     /// Gives `node` the value that begins with `first`. Returns how many of the `following` lines belong to it.
     fn read_value(&mut self, node: usize, first: Line<'_>, following: &[Line<'_>]) -> usize {
         let (number, text) = first;
+        // A heredoc (`<<EOF`) or unclosed triple quotes run up to their end marker, and are read as a file of their
+        // own.
         let heredoc = text.strip_prefix("<<").map(|end| end.trim_start_matches('-'));
         let quotes = ["\"\"\"", "'''"].into_iter().find(|it| text.matches(it).count() == 1);
         if let Some(end) = heredoc.or(quotes) {
@@ -145,6 +157,7 @@ impl Tree {
             self.read_embedded(node, &lines);
             return taken;
         }
+        // `{{` starts a template action, which is text.
         if text.starts_with(['[', '{']) && !text.starts_with("{{") {
             return flow::read_value(self, node, first, following);
         }

@@ -34,16 +34,22 @@ type Candidate<'a> = (Timestamp, &'a ManifestChange);
 /// A request and the state that it would replace, as far as pull requests must account for them.
 #[derive(Clone, Debug)]
 pub struct Baseline {
+    /// Every value that the request lists, including unchanged ones. A key that it deletes is absent.
     values: BTreeMap<ConfigKey, Digest>,
+    /// The keys that the request changes or deletes, each with the state that it replaces.
     changes: BTreeMap<ConfigKey, KeyBaseline>,
     terms: PublishingOptions,
     submitted_at: Timestamp,
+    /// Earlier pull requests are too old, were used by a published request, or predate `workflow.pullRequests`.
     merged_after: Timestamp,
+    /// The values that reviewers have rejected, and when the setting was turned on. It is unrelated to a rollout's
+    /// ledger.
     ledger: UsedPullRequests,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct KeyBaseline {
+    /// The value that the request replaces, ignoring temporary changes. `None` if the key has no value.
     live: Option<Digest>,
     /// When the key was last written other than through a pull request. An earlier pull request does not count, or it
     /// could repeat a change that was undone.
@@ -128,6 +134,11 @@ impl Baseline {
     }
 
     /// Like [`Self::cover`], with an error for [`Self::explain`].
+    ///
+    /// There are four steps. Each changed key must lead from its live value to the requested one through pull requests.
+    /// Reviewers must have seen the terms. Whatever else those pull requests changed must still be in the manifest, or
+    /// have been replaced by another pull request. And none of their values may have been rejected since they were
+    /// merged.
     pub fn find_coverage(&self, manifest: &Manifest, candidates: &[Candidate<'_>]) -> Result<Coverage, Uncovered> {
         self.check_manifest(manifest).map_err(Uncovered::Manifest)?;
         let mut newest_first: Vec<(usize, Candidate<'_>)> = candidates.iter().copied().enumerate().collect();
@@ -267,6 +278,8 @@ fn before_temporary_changes<V: StateView>(
 ) -> Result<Option<Version>, V::Error> {
     let (namespace, key) = (&request.namespace, change.key);
     let mut base = view.permanent_version(namespace, key, change.base_version)?;
+    // An expiry or undo writes a version under the same request as the temporary one before it. Taken for the base, it
+    // would look like a write outside Git, which rules out all earlier pull requests.
     while let Some(version) = &base {
         let previous = view.version(namespace, key, version.number - 1)?;
         let ended = previous.filter(|it| it.request_id == version.request_id);
@@ -274,6 +287,7 @@ fn before_temporary_changes<V: StateView>(
             break;
         };
         let earlier = view.version(namespace, key, expiry.returns_to)?;
+        // 0 means that the key had no value. Any other version is missing because retention has dropped it.
         if earlier.is_none() && expiry.returns_to > 0 {
             break;
         }
@@ -331,6 +345,8 @@ fn cover_replaced_values(
             if own.after == value {
                 continue;
             }
+            // The manifest no longer has this pull request's value, so the last pull request that changed the key must
+            // have produced the current one. Several can share the same merge time.
             let changing = || {
                 newest_first
                     .iter()
@@ -374,6 +390,8 @@ fn trace_key(
             return Ok(chain);
         }
     }
+    // The chain never reached the live value. Either a write outside Git came after a pull request, or no pull request
+    // changed the key, or the oldest one started from another value.
     Err(if !too_old.is_empty() {
         Uncovered::Overwritten(key.clone())
     } else if chain.is_empty() {

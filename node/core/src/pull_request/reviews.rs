@@ -6,6 +6,10 @@
 //!
 //! `is_by_content` is set from cluster version 4 on. The writers are then only those who wrote the change to the
 //! manifest. Before, they were whoever opened the pull request or pushed to it.
+//!
+//! A login is an account on the forge, `user:FORGE/NUMERIC_ID`, and an alias maps it to a person. Authors are those who
+//! pushed, and before cluster version 4 also the opener. Contributors are the authors and the accounts that the commits
+//! name; their approvals do not count. A namesake is a name that differs from another only in spelling.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,6 +50,7 @@ impl ReviewContext<'_> {
         keys: BTreeSet<ConfigKey>,
     ) -> Result<CoveringPullRequest, String> {
         let number = pull.number;
+        // Without knowing who wrote the change, nothing shows that an approver is somebody else.
         let pushers = pull
             .pushers
             .as_ref()
@@ -61,6 +66,7 @@ impl ReviewContext<'_> {
         if !is_commit(&pull.commit) || !is_commit(&pull.merge_commit) {
             return Err(format!("pull request {number} has an invalid commit ID"));
         }
+        // The reviews are oldest first, so each account's last one stays in the map.
         let latest: BTreeMap<i64, &ForgeReview> = pull.reviews.iter().map(|review| (review.user.id, review)).collect();
         if pushers.len().max(pull.committers.len()).max(latest.len()) > MAX_ACCOUNTS {
             return Err(format!(
@@ -87,14 +93,19 @@ impl ReviewContext<'_> {
         }
 
         // If the approvals do not suffice, the notes say what could help.
+        // A human author takes the place of the extra approval that a machine's request needs. `principal == login`
+        // marks a team member without an alias, whose approval cannot be added to those given in Confman.
         let is_short = approvals.len() + usize::from(has_human_author) < usize::from(self.request.required_approvals);
         let unaliased = approvals.iter().filter(|it| is_short && it.principal == it.login);
         notes.extend(unaliased.map(|it| stored_text::approver_lacks_alias(&it.login)));
+        // Leave room for the advice that may follow.
         notes.truncate(MAX_NOTES - usize::from(pull.is_by_content));
         if pull.is_by_content && approvals.is_empty() && (!has_human_author || pushers.len() > 1) {
             notes.extend(describe_way_out(self.identity, &self.forge.name, &contributors));
         }
 
+        // `writers` stays empty before cluster version 4, which is how later counts tell the two kinds of evidence
+        // apart.
         let writers = pushers.iter().filter(|_| pull.is_by_content);
         let writers: BTreeSet<_> = writers.map(|user| self.forge.login(user.id)).collect();
         let logins = writers.iter().chain(approvals.iter().map(|it| &it.login));
@@ -236,6 +247,8 @@ impl ReviewContext<'_> {
     }
 
     /// Maps an account to a person by alias or team. The error completes a sentence that starts with its name.
+    ///
+    /// `may_declare_bots` only selects the wording of the error for an account without an alias.
     fn map_person(&self, user: &ForgeUser, may_declare_bots: bool) -> Result<Actor, StoredText> {
         if user.is_bot || self.forge.declares_bot(&user.name) {
             Err(stored_text::is_bot())?;

@@ -1,4 +1,8 @@
 //! What one reviewer's approval would do to a request. Clients show this answer instead of counting for themselves.
+//!
+//! For example, a request needs two approvals, one of them from `group:dba`, and has one from somebody else. The
+//! approval of a database admin would count, and leave none missing. A `lineage` is a namespace and its ancestors,
+//! nearest first. `login` is the caller as authenticated, and `actor` is the person that its alias maps it to.
 
 use std::sync::Arc;
 
@@ -26,6 +30,10 @@ pub struct OwnApproval {
 
 /// Tries an approval of the open `request` by `login`, and compares the counts. They include the admins that it needs
 /// for `freezes`; see [`PublishRequest::freezes_to_pass`].
+///
+/// `freezes` has the lineage of each frozen namespace that an urgent request could pass. The approval counts if it
+/// brings any one requirement closer, even if the number of missing reviewers stays the same. One person can meet
+/// several requirements, so that number is the largest shortfall rather than their sum.
 pub fn assess_approval(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
@@ -54,6 +62,8 @@ pub fn assess_approval(
     };
 
     let has_role = can_review(request, lineage, &actor);
+    // A person needs the role, or must be named by a descendant's approver rule. They must not have contributed, and
+    // must provably differ from all contributors and approvers, also across spellings and realms.
     let is_eligible = (has_role
         || request
             .requirements
@@ -66,6 +76,7 @@ pub fn assess_approval(
         && check_distinguishable(request, identity, &login.principal).is_ok();
     let is_by_machine = !rules_for_machine(request, lineage, identity, login).is_empty();
 
+    // The first step is the submission. It only serves as a template for the trial approval.
     let Some(first) = request
         .steps
         .first()
@@ -86,6 +97,7 @@ pub fn assess_approval(
     });
     let after = count_approvals(&approved, lineage, identity);
 
+    // A machine can meet only the approver rules for machines.
     if is_by_machine {
         return OwnApproval {
             would_count: after.unmet_rules != before.unmet_rules,
@@ -94,6 +106,7 @@ pub fn assess_approval(
         };
     }
 
+    // With enough admins, an urgent request goes ahead without the approval of a machine.
     let helps_pass_machine = |unmet: &UnmetRule| {
         admins_missing_to_pass(&approved, lineage, identity, &unmet.required)
             < admins_missing_to_pass(request, lineage, identity, &unmet.required)
@@ -111,6 +124,7 @@ pub fn assess_approval(
     // still advances only when someone approves again.
     let completes = has_role && request.state == RequestState::PendingReview && before.are_enough();
 
+    // `before` and `after` describe the pull request that lacks the most, but the approval may help another one.
     let missing_in_all = |request| missing_in_pull_requests(request, lineage, identity);
     let helps_one = request.evidence().is_some() && missing_in_all(&approved) < missing_in_all(request);
     let admins_after = missing_admins(&approved);
@@ -137,6 +151,8 @@ pub fn is_waiting_for(
     login: &Actor,
 ) -> bool {
     let may = |action| is_authorized(iter_lineage(lineage), &identity.resolve_actor(login), action);
+    // An approved request that has enough approvals waits for a publisher, unless the leader will publish it after a
+    // schedule or freeze (`is_held`), or it is a standby change. If it has lost an approval, it waits for reviewers.
     match request.state {
         RequestState::PendingReview if request.is_admin_recovery() && may(Action::Govern) => true,
         RequestState::Approved if request.is_admin_recovery() => may(Action::Govern),

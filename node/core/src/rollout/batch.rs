@@ -3,6 +3,9 @@
 //! A batch is a set of changes in a rollout's ledger, given by their log indexes. This module proposes batches in order
 //! of preference, and the leader starts one with which the served views stay valid. A change is left out while an
 //! ancestor's rollout still withholds it, or while it needs an earlier change that the batch lacks.
+//!
+//! A `lineage` is a namespace and its ancestors, nearest first. A change needs an earlier one if it repeats that
+//! change's value or keeps one of its edits. `is_undo` marks only the undos from before cluster version 5.
 
 use std::collections::BTreeSet;
 
@@ -37,6 +40,7 @@ pub struct Choice<'a> {
 impl Choice<'_> {
     fn allows(self, change: &WithheldChange) -> bool {
         // An activation that has failed goes on from the stage that it has reached, and only by name.
+        // `kept_by` is set on an activation that has reached some readers.
         let is_waiting = change.is_queued() || (change.has_failed() && change.kept_by.is_none());
         let is_testable = change.hidden_by.is_empty() || change.is_urgent;
         is_waiting && (is_testable || self.is_manual) && self.named.is_none_or(|id| change.has_id(id))
@@ -45,6 +49,8 @@ impl Choice<'_> {
 
 /// Finds the ancestor whose rollout keeps the publishes `first..=last` of `source` from the first namespace of
 /// `lineage`, with its entry for them.
+///
+/// `source` is the namespace in which they were published, and `first..=last` are log indexes.
 pub fn waits_for_ancestor<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
     source: &NamespacePath,
@@ -54,12 +60,17 @@ pub fn waits_for_ancestor<'a>(
     let own = &chain.next()?.path;
     chain.find_map(|ancestor| {
         // A rollout that has been removed still remembers its failures.
+        // Only a ledger that runs `spec.rollout` decides what descendants get.
         let rollout = ancestor.rollout.as_deref().filter(|found| found.scope.has_readers())?;
         let is_selected = rollout.attempt.as_ref().is_some_and(|it| it.selects_namespace(own));
+        // The namespace already gets the change if it keeps it as an activation, if the change is paused (every reader
+        // has those), or if the change is running in a stage that selects the namespace.
         let is_released = |change: &WithheldChange| {
             let is_kept = change.kept_by.as_ref().is_some_and(|kept| kept.selects_namespace(own));
             is_kept || change.is_paused() || (is_selected && change.is_running())
         };
+        // A covered change was overwritten before it was accepted, so it still counts as withheld. A remainder belongs
+        // to a change that was accepted, and counts only if it has failed.
         let covered = rollout
             .covered
             .iter()
@@ -132,6 +143,7 @@ impl Rollout {
         let mut seen = BTreeSet::from([BTreeSet::new()]);
         batches.dedup();
         let mut needs = Needs::new(self);
+        // Take out of each batch the changes that need one which it lacks. This can leave it empty.
         let whole = batches.into_iter().map(|batch| needs.drop_unmet(batch));
 
         // A fix that keeps part of a failed change needs that change, so the batches above leave it out. A reviewer who

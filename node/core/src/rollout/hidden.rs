@@ -3,6 +3,10 @@
 //! For example, a change sets `pool` to 50, and a temporary change then sets it to 5. While both run, pods get 5, so
 //! their health says nothing about 50. The first change is hidden: it returns to the queue with the temporary change in
 //! its `hidden_by`, and goes through the stages once that has ended.
+//!
+//! `owner` is the namespace of the rollout. Its ledger can also list changes of its ancestors and descendants, but its
+//! own readers never get those of descendants. A change is served while it is running or paused, unless it is an
+//! activation. Sets of `u64` hold the log indexes of changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,6 +32,8 @@ impl Rollout {
 
     /// Returns the changes that `batch` hides to the queue, with those that need them. They pass the stages again once
     /// they are uncovered. Returns what is left of `batch`.
+    ///
+    /// It is called just before `batch` is accepted, and `index` is the log index of that command.
     pub(crate) fn requeue_hidden(&mut self, owner: &NamespacePath, batch: &BTreeSet<u64>, index: u64) -> BTreeSet<u64> {
         let mut hidden = self.hiding_changes(owner);
         hidden.retain(|_, hiding| !hiding.is_disjoint(batch));
@@ -35,6 +41,8 @@ impl Rollout {
             return batch.clone();
         }
         let indexes = hidden.keys().copied().collect();
+        // What readers would keep: the served changes that neither are hidden nor build on a hidden one, and all
+        // activations.
         let remaining = &self.with_needs_met(&self.served() - &indexes) | &self.indexes(WithheldChange::is_activation);
         // A temporary change that needs what it hides cannot be served alone.
         if hidden.values().any(|hiding| hiding.is_disjoint(&remaining)) {
@@ -76,6 +84,7 @@ impl Rollout {
             .filter(|change| served.contains(&change.index) && !change.namespace.is_below(owner))
         {
             for key in change.versions.keys() {
+                // A temporary change hides neither itself, nor a change whose value it repeats or whose edits it keeps.
                 if let Some(top) = on_top.get(key)
                     && top.index != change.index
                     && !top.needs.contains(&(key.clone(), change.index))

@@ -7,6 +7,13 @@
 //! accepted. The later one covers the first, which moves to `covered`. It is kept there because an undo of the later
 //! change must not deliver the failed value. For the same reason, an accepted change can leave a remainder: an entry
 //! for those of its values that no stage has tested.
+//!
+//! In an entry, `versions` has the version that readers get instead, for each key that it still withholds. `bases` has
+//! the version before the change for every key that it wrote. `needs` names the earlier changes whose values it repeats
+//! or whose edits it keeps. The attempt is the current pass of the running changes through the stages. A paused change
+//! has reached every reader, and its bake waits for an urgent one. An activation of a standby change is never taken
+//! from the readers that have it, who are noted in `kept_by`. A parameter `index` is the log index of the command that
+//! is being applied.
 
 use std::collections::BTreeSet;
 
@@ -71,6 +78,8 @@ impl Rollout {
     /// Lists the changes that the applications of the stage at `position` get, beyond the last good view. The bake follows
     /// the last stage, and no running change reaches a position after that.
     pub fn changes_at(&self, plan: &RolloutPlan, position: usize) -> BTreeSet<u64> {
+        // `reached` is the last position that has the running changes. Once they are for everyone, that is the bake. It
+        // is `None` without an attempt, which is less than any position.
         let reached = self.attempt.as_ref().and_then(|attempt| {
             let stage = attempt.stage.as_deref().filter(|_| !attempt.is_for_everyone);
             plan.position(stage)
@@ -86,6 +95,7 @@ impl Rollout {
     /// activation.
     pub fn changes_to_abort(&self, named: Option<&RequestId>) -> BTreeSet<u64> {
         let is_wanted = |change: &WithheldChange| !change.is_activation() && named.is_none_or(|id| change.has_id(id));
+        // A named change that waits for the end of a temporary one can be in `covered`, which the search below omits.
         if let Some(change) = named.and_then(|id| self.find_unfinished(id))
             && change.is_queued()
             && !change.is_activation()
@@ -127,6 +137,7 @@ impl Rollout {
     /// Takes `changes` from their readers at log `index`, and gives them this `state`. The changes that need them return
     /// to the queue, and the others go on.
     pub(crate) fn withdraw(&mut self, changes: &BTreeSet<u64>, state: &HeldState, index: u64) {
+        // Note which readers have the activations first, since the attempt may end below.
         self.keep_activations();
         let served = self.served();
         let was_served = !served.is_disjoint(changes);
@@ -168,6 +179,7 @@ impl Rollout {
         }
     }
 
+    /// Ends the attempt if no change is running any more. Paused changes then resume their bake in a new one.
     pub(crate) fn end_empty_attempt(&mut self, index: u64) {
         if self.attempt.is_some() && self.running().is_empty() {
             self.stop(&HeldState::Queued, index);
@@ -178,6 +190,7 @@ impl Rollout {
     pub(crate) fn accept(&mut self, batch: &BTreeSet<u64>, index: u64) {
         self.keep_activations();
         // Readers that have the batch already see no difference.
+        // `finished` is set in that case: the batch is all that is running, and it has reached everyone.
         let is_whole_attempt = *batch == self.running() && !self.changes.iter().any(WithheldChange::is_paused);
         let finished = self
             .attempt
@@ -185,6 +198,8 @@ impl Rollout {
         let accepted = self.changes.iter().filter(|change| batch.contains(&change.index));
         let remainders: Vec<_> = accepted.filter_map(|change| self.remainder(change, batch)).collect();
         self.covered.extend(remainders);
+        // The list is rebuilt oldest first, so `self.changes` holds just the earlier entries that stay. They stop
+        // withholding the keys that an accepted change has overwritten. If that is temporary, they wait for its end.
         for change in std::mem::take(&mut self.changes) {
             if !batch.contains(&change.index) {
                 self.changes.push(change);
@@ -202,6 +217,8 @@ impl Rollout {
         }
         self.sort_entries();
         self.end_empty_attempt(index);
+        // Both branches advance the revision. `switched_at` is when the view of the unselected readers last changed:
+        // for a finished attempt that was when it reached everyone, and otherwise it is now.
         if let Some(finished) = finished {
             self.switched_at = self.switched_at.max(finished.selected_at);
             self.mark_moved(index);
@@ -228,6 +245,7 @@ impl Rollout {
         let hides = |other: &WithheldChange, key| {
             other.versions.contains_key(key) && !other.is_urgent && other.request_id.is_some()
         };
+        // Later changes of the same batch overwrote every key, so no stage has served any value of this one.
         let is_untested = !change.is_temporary()
             && change.finals.is_empty()
             && change
@@ -241,8 +259,10 @@ impl Rollout {
                 .iter()
                 .any(|other| other.overlaps(&change.namespace, index, index))
         };
+        // The change has failed before, and is accepted only together with its fix.
         let is_corrected =
             change.failed_at.is_some() && later.iter().any(|other| other.corrects.contains(&change.index));
+        // A key is hidden if an accepted change or a later one in the batch has overwritten it.
         let is_suspect = |key: &ConfigKey| {
             let is_hidden =
                 !change.versions.contains_key(key) || later.iter().any(|other| other.versions.contains_key(key));
@@ -250,6 +270,7 @@ impl Rollout {
             is_hidden && !change.is_activation() && (is_corrected || needs.any(|(_, index)| is_withheld(*index)))
         };
 
+        // A remainder withholds nothing for now. Its `bases` name the keys to withhold if the later change ends.
         let mut remainder = change.clone();
         remainder.bases.retain(|key, _| is_untested || is_suspect(key));
         remainder.versions.clear();
@@ -274,6 +295,8 @@ impl Rollout {
             self.covered.push(entry);
         }
         while self.covered.len() > MAX_COVERED_CHANGES {
+            // Forget the oldest entry, but spare those that wait for a temporary change to end, and next the failed
+            // ones.
             let importance = |entry: &&WithheldChange| (!entry.hidden_by.is_empty(), entry.has_failed());
             let least = self.covered.iter().min_by_key(importance).map(|entry| entry.index);
             self.covered.retain(|entry| Some(entry.index) != least);

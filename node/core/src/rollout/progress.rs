@@ -3,6 +3,10 @@
 //! An attempt is one pass of a batch of changes through the stages and the bake; a rollout has at most one. An
 //! activation (of a standby change, such as a kill switch) must stay on for the readers that have it. So
 //! `keep_activations` copies the attempt's selection into the change's `kept_by` before an attempt ends or is replaced.
+//!
+//! A parameter `index` is the log index of the command that is being applied, and a set of `u64` names changes by the
+//! log indexes of their publishes. A paused change has reached every reader, who keep it while an urgent change
+//! overtakes it. The selection is the subjects, namespaces and pods that get the running changes.
 
 use std::collections::BTreeSet;
 
@@ -46,7 +50,9 @@ impl Rollout {
                 .extend(earlier.bases.iter().map(|(key, base)| (key.clone(), *base)));
             later.hidden_by.extend(earlier.hidden_by);
             later.needs.extend(earlier.needs);
+            // A need of one of the merged publishes is now met within the entry.
             later.needs.retain(|(_, index)| *index < earlier.first_index);
+            // The entry now stands for all publishes from `first_index` to `index`, and so for no single request.
             (later.first_index, later.request_id, later.is_undo) = (earlier.first_index, None, false);
         }
         true
@@ -68,6 +74,7 @@ impl Rollout {
     /// again.
     pub(crate) fn begin(&mut self, batch: &BTreeSet<u64>, index: u64) {
         self.keep_activations();
+        // A fix that keeps part of a failed change needs that change. Drop the need, so that it can run alone.
         self.release_fixes(batch);
         if let Some(overtaken) = self.attempt.take() {
             for change in self.changes.iter_mut().filter(|it| it.is_running()) {
@@ -99,6 +106,7 @@ impl Rollout {
             attempt.readers.extend(stage.readers.iter().cloned());
             attempt.namespaces.extend(stage.namespaces.iter().cloned());
         }
+        // Once every reader has the changes, the selection cannot grow, and a later stage must not shrink it.
         if !attempt.is_for_everyone {
             attempt.selected_at = index;
             attempt.is_for_everyone = plan.is_for_everyone(position);
@@ -107,6 +115,7 @@ impl Rollout {
         if plan.restarts_pods() {
             attempt.stages_entered = position + 1;
         }
+        // The bake begins, and the changes that this attempt overtook bake together with it.
         if stage.is_none() {
             self.resume_paused();
         }
@@ -116,6 +125,8 @@ impl Rollout {
     /// Lets `activations` go on by themselves, from the stage that they have reached.
     pub(crate) fn resume_activations(&mut self, activations: &BTreeSet<u64>, index: u64) {
         self.begin(activations, index);
+        // `begin` lets the urgent changes of an overtaken attempt join, so queue those again. An activation that has
+        // readers replaces the new attempt with its own earlier stage and selection.
         for change in self.changes.iter_mut().filter(|change| change.is_running()) {
             if !activations.contains(&change.index) {
                 change.state = HeldState::Queued;

@@ -1,4 +1,8 @@
 //! The settings of a rollout to HTTP readers.
+//!
+//! This is `spec.rollout`. For example, a first stage with `pods: 1` gives a change to one pod, and a last stage that
+//! selects nothing gives it to everyone. A loosening is an edit of these settings that weakens them, such as a larger
+//! canary. It needs the approval of a second admin.
 
 use std::collections::BTreeSet;
 
@@ -83,6 +87,8 @@ impl PodCount {
         }
     }
 
+    /// Returns whether this surely selects no more pods than `other`. The nodes do not know the number of pods, so of a
+    /// number and a percentage, only a single pod is sure to be no more.
     const fn is_at_most(self, other: Self) -> bool {
         match (self, other) {
             (Self::Number(own), Self::Number(other)) => own <= other,
@@ -105,6 +111,10 @@ impl ReaderStageRules {
         !(self.health.workloads.is_empty() && self.health.checks.is_empty() && self.namespaces.is_empty())
     }
 
+    /// Returns whether this stage may reach readers that it did not reach `before`.
+    ///
+    /// It may with a higher pod count, with another workload unless it selects a single pod, with a count above one
+    /// that now applies to each workload, or with another subject.
     fn selects_more_than(&self, before: &Self) -> bool {
         let has_more_pods = match (self.pod_count(), before.pod_count()) {
             (Some(own), Some(before)) => !own.is_at_most(before),
@@ -130,6 +140,7 @@ impl ReaderRules {
     /// Whether every reader gets a change at the stage at `position`: the bake, or a last stage that selects nothing.
     pub fn is_for_everyone(&self, position: usize) -> bool {
         self.stages.get(position).is_none_or(|stage| {
+            // Without `pods`, `pod_count` is set only if the stage has neither `readers` nor `namespaces`.
             position + 1 == self.stages.len() && stage.pods.is_none() && stage.pod_count().is_some()
         })
     }
@@ -155,6 +166,10 @@ impl ReaderRules {
         }
     }
 
+    /// Lists the loosenings in replacing these rules with `next`. Stages are matched by name.
+    ///
+    /// The rules that projections have too cover removed or reordered stages, soak, bake and health. Beyond those, each
+    /// stage is reported for its first loosening only.
     pub(super) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
         // `common_rules` has the bake.
         let Self { stages, bake: _ } = next;
@@ -179,6 +194,7 @@ impl ReaderRules {
             } = after;
             let stage = stored_text::stage_of(name, &rollout);
             let what = match previous(after) {
+                // A new stage ahead of an existing one gives its readers a change before that one has tested it.
                 None if Some(position) < last_kept => stored_text::stage_added_early(&stage),
                 Some(before) if after.selects_more_than(before) => stored_text::stage_selects_more(&stage),
                 Some(before) if *namespaces != before.namespaces => stored_text::stage_has_other_namespaces(&stage),

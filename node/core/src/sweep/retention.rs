@@ -1,4 +1,9 @@
 //! Decides what `historyRetention` drops: versions at each publish and, with `allCopies`, any copy at any time.
+//!
+//! A version is dropped once it is neither among the newest `versions` nor younger than `days`, unless it is pinned or
+//! still needed. With `allCopies`, the leader also sweeps the stored rows, and removes the copies of old values from
+//! closed requests and from the responses that are kept for idempotency keys. `corrected_time` is a stored time,
+//! adjusted for any later reset of the log's clock.
 
 use std::collections::BTreeSet;
 
@@ -54,13 +59,17 @@ pub(crate) fn base_of_undo<V: StateView>(
         .transpose()?
         .flatten();
     let deadline = request.and_then(|request| request.undo_deadline);
+    // This also holds for `None`, which is a change without an undo window.
     if deadline <= Some(now) {
         return Ok(None);
     }
+    // `original` is the version that the change itself wrote, rather than a copy that an undo or expiry restored.
     let base = history.permanent_up_to(&entry.namespace, &entry.key, permanent.original.saturating_sub(1))?;
     Ok(Some(base.number))
 }
 
+/// Drops versions from the oldest up to `newest`, and stops at the first that was published after `cutoff`. It advances
+/// `entry.oldest_version`, also past pinned versions, and the caller must store `entry`.
 fn prune_up_to<V: StateView>(
     view: &V,
     entry: &mut ConfigEntry,
@@ -128,6 +137,8 @@ fn sweeping_retention<V: StateView>(view: &V, path: &NamespacePath) -> Result<Op
     Ok(effective_retention(iter_lineage(&lineage)).filter(|it| it.all_copies))
 }
 
+/// Prunes the versions of a key. It acts only if `oldest` is the key's oldest version, so that a sweep handles each key
+/// once.
 fn expire_versions<V: StateView>(
     view: &V,
     oldest: &Version,
@@ -140,6 +151,7 @@ fn expire_versions<V: StateView>(
         return Ok(Vec::new());
     };
     let previous = entry.last_version.saturating_sub(1);
+    // A key of a deleted namespace ignores the count limit, once its last version is past the age limit too.
     let mut changes = if view.namespace(namespace)?.is_none()
         && let Some(last) = view.version(namespace, key, entry.last_version)?
         && view.corrected_time(last.position.index, last.published_at)? <= cutoff
@@ -147,6 +159,8 @@ fn expire_versions<V: StateView>(
         // The last version is a deletion, and keeps the numbers from being used again.
         prune_up_to(view, &mut entry, previous, cutoff)?
     } else {
+        // Keep everything from the oldest version that may be served again: the previous permanent one, those beneath
+        // changes that are temporary or still in a rollout, and the one that an open undo window would restore.
         let undo = view.permanent_version(namespace, key, previous)?;
         let mut history = History::new(view);
         let unsettled = unsettled_stack(view, &mut history, namespace, key)?.map(|stack| stack.oldest_version());
@@ -161,6 +175,8 @@ fn expire_versions<V: StateView>(
     Ok(changes)
 }
 
+/// Removes the values of a request that was closed by `cutoff`, except those whose published version is still stored.
+/// Their digests stay.
 fn expire_request<V: StateView>(
     view: &V,
     request: Box<PublishRequest>,
@@ -177,6 +193,7 @@ fn expire_request<V: StateView>(
         .changes()
         .filter(|it| it.value.is_some_and(|value| !value.is_erased()))
     {
+        // There is no version 0, so a value without a published version always expires.
         let published = change.published_version.unwrap_or(0);
         if view.version(&request.namespace, change.key, published)?.is_none() {
             expired.insert(change.key.clone());

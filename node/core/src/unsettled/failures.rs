@@ -6,6 +6,10 @@
 //!
 //! For example, version 2 of a file adds a typo and fails, and version 3 changes another line. Version 3 is a carrier,
 //! so the last good value is that of version 1.
+//!
+//! A layer is a version whose change has not been undone and has not expired. Its `original` is the version that the
+//! change wrote, and its `number` is that version or a restored copy. The `base` of a failure is the permanent version
+//! that the failed one replaced. A version is delivered once a rollout has accepted it for all readers.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -140,6 +144,7 @@ impl<V: StateView> History<'_, V> {
         if value.map(ConfigValue::digest) == failure.digest {
             return Ok(true);
         }
+        // Logs from before cluster version 7 replay with the older comparison of lines.
         if !self.view.has(Feature::Places)? {
             let change = self.failed_change(namespace, key, failure)?;
             return Ok(change.is_some_and(|change| change.carried_by(value) == Carried::All));
@@ -174,15 +179,19 @@ impl<V: StateView> History<'_, V> {
         known: &mut KnownEdits,
     ) -> Result<Option<VersionFailure>, V::Error> {
         let outcomes = self.outcomes(namespace, key)?;
+        // Only this or an earlier version's failure can be in the layer. A failure from before cluster version 7 has no
+        // `index`, and always counts.
         let counts = |failure: &&VersionFailure| {
             failure.version <= layer.original && as_of.is_none_or(|index| failure.index <= Some(index))
         };
         let own = outcomes.failure_of(layer.original).filter(counts);
+        // Load the value only if that can change the answer. A lost value was erased or dropped by retention.
         if own.is_some() || layer.is_lost || !outcomes.all_failures().any(|failure| counts(&failure)) {
             return Ok(own.cloned());
         }
         let value = self.value(namespace, key, layer.number)?;
         let candidate = Candidate::new(key, value.as_ref());
+        // `all_failures` also has those whose values have been delivered since, which `failures` leaves out.
         for failure in outcomes.all_failures().rev().filter(counts) {
             let has_it = if self.is_built_on(namespace, key, layer, failure)? {
                 self.keeps_part_of(namespace, failure, &candidate, known)?
@@ -248,10 +257,13 @@ impl<V: StateView> History<'_, V> {
         base: u64,
         as_of: Option<u64>,
     ) -> Result<Layer, V::Error> {
+        // `permanent_as_of` takes a version number rather than a log index. It ignores the undos after that version.
         let last_undo = if as_of.is_some() { base } else { u64::MAX };
         let mut layer = self.permanent_as_of(namespace, key, base, last_undo)?;
         let (mut known, mut carriers) = (KnownEdits::new(), 0);
         while let Some(failure) = self.failure_as_of(namespace, key, &layer, as_of, &mut known)? {
+            // Below a failed version, go on at its base. Below a carrier, go on at the previous version, which may be a
+            // good one that came after the failure.
             let beneath = if failure.version == layer.original || carriers == MAX_CARRIERS {
                 failure.base
             } else {

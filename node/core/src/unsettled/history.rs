@@ -4,6 +4,10 @@
 //! `restores`. Suppose that version 1 is 20, version 2 is a temporary 5, and its expiry writes 20 as version 3. The key
 //! then has a single layer, with `original` 1 and `number` 3. Before the expiry, its stack had the unsettled layer 5 on
 //! top of the settled layer 20.
+//!
+//! A layer is unsettled while its change is temporary, or while the ledger of a rollout lists it. `Withheld` holds the
+//! entries of those ledgers. In this file, `number`, `original` and `as_of` are version numbers of one key, with 0 for
+//! the state before the first version, whereas `index` is a position in the Raft log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -105,7 +109,9 @@ pub enum Changed {
 #[derive(Clone, Default)]
 struct Row {
     layer: Layer,
+    /// For a version that an undo or expiry wrote, the version of which it is a copy.
     restores: Option<u64>,
+    /// True for a temporary change that has expired or was undone, and for the change in `History::ending`.
     has_ended: bool,
     /// The later version that undid it beneath a temporary value.
     undone_by: Option<u64>,
@@ -250,6 +256,8 @@ impl<'v, V: StateView> History<'v, V> {
         self.permanent_as_of(namespace, key, number, u64::MAX)
     }
 
+    /// Returns the newest layer up to version `number` that is not temporary. An undo beneath a temporary value counts
+    /// only if it wrote a version up to `as_of`, so `u64::MAX` counts all of them.
     pub(super) fn permanent_as_of(
         &mut self,
         namespace: &NamespacePath,
@@ -297,12 +305,14 @@ impl<'v, V: StateView> History<'v, V> {
         if last == 0 || (is_plain && self.view.temporary_version(namespace, key, last)?.is_none()) {
             return Ok(None);
         }
+        // An undo that a ledger lists must stay a layer of its own; see `layer_at`.
         let is_staged = |index: u64| {
             withheld
                 .at(index)
                 .iter()
                 .any(|listed| listed.change.namespace == *namespace)
         };
+        // Walk down from the top. The first layer that is neither temporary nor listed in a ledger is the settled one.
         let mut unsettled = Vec::new();
         let mut layer = self.layer_at(namespace, key, last, is_staged)?;
         loop {
@@ -442,6 +452,7 @@ impl<'v, V: StateView> History<'v, V> {
         row.layer.is_lost = version.is_erased();
         row.restores = version.restores.or(legacy_restores(self.view, version)?);
         row.has_ended = self.ending == Some(version.position.index);
+        // `returns_to` is set for a temporary version. Its request tells whether it is still in force.
         if let Some(id) = &version.request_id
             && row.restores.is_none()
             && self.view.returns_to(version)?.is_some()
@@ -472,9 +483,11 @@ fn version_beneath(change: &WithheldChange, namespace: &NamespacePath, key: &Con
     if !change.overlaps(namespace, layer.index, layer.index) {
         return None;
     }
+    // A merged entry stands for several publishes, which are left out together.
     if change.is_merged() {
         return change.bases.get(key).copied().filter(|base| *base < layer.original);
     }
+    // A remainder is what stays in the ledger of an accepted change. It withholds only the keys in its `bases`.
     let is_accepted = change.is_remainder && !change.bases.contains_key(key);
     layer.original.checked_sub(1).filter(|_| !is_accepted)
 }
@@ -488,6 +501,7 @@ fn legacy_restores<V: StateView>(view: &V, version: &Version) -> Result<Option<u
     let (namespace, key) = (&version.namespace, &version.key);
     let previous = view.version(namespace, key, version.number - 1)?;
     let is_same_request = previous.and_then(|previous| previous.request_id).as_ref() == version.request_id.as_ref();
+    // The undo of a request has that request's ID, so two versions in a row with one ID are a change and its undo.
     if !(version.is_undo_of_direct_write() || (version.request_id.is_some() && is_same_request)) {
         return Ok(None);
     }

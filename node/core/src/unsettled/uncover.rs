@@ -4,6 +4,10 @@
 //! overwritten by accepted changes is covered, and caches nothing. Suppose that a failed change of `pool` is covered by
 //! a temporary one. When that expires, the failed value is on top again. Uncovering computes the cache again, so that
 //! the rollout withholds that value as before.
+//!
+//! An entry's `bases` has every key that its change wrote, even a covered one. Its `hidden_by` has the log indexes of
+//! the temporary changes whose end it waits for. A layer is a version whose change has not ended, and a remainder is
+//! the untested part of an accepted change, which stays in the ledger.
 
 use std::collections::BTreeSet;
 
@@ -27,12 +31,16 @@ impl Rollout {
         }
         for key in change.versions.keys() {
             let entries: Vec<_> = self.entries().collect();
+            // From the top of the key down, this lists the log index of each entry that has to withhold it, with the
+            // layer beneath that entry. The lowest of these layers is what every reader can get.
             let uncovered = history.leave_out(namespace, key, &entries)?;
             let last_good = match uncovered.last() {
                 Some((_, layer)) => layer.clone(),
                 None => history.top(namespace, key)?,
             };
             lost = lost.or_else(|| uncovered.iter().find(|(_, layer)| layer.is_lost).map(|_| key.clone()));
+            // A listed entry serves the layer beneath it, or 0 if that has no value. Any other entry that wrote the key
+            // stays covered, and if the value that covers it is temporary, it waits for that to end.
             for entry in self.entries_mut().filter(|entry| entry.namespace == *namespace) {
                 entry.versions.remove(key);
                 if let Some((_, beneath)) = uncovered.iter().find(|(index, _)| *index == entry.index) {
@@ -44,6 +52,7 @@ impl Rollout {
                 }
             }
         }
+        // Move each entry to `changes` if it now withholds a key, and otherwise to `covered`.
         self.sort_entries();
         Ok(lost)
     }
@@ -59,6 +68,7 @@ impl Rollout {
             return Ok(());
         }
         let namespace = &accepted.namespace;
+        // The temporary changes that were on top of the keys when `accepted` was published.
         let mut replaced = BTreeSet::new();
         for (key, base) in accepted.bases.iter() {
             replaced.append(&mut temporaries_at(history, namespace, key, *base)?);
@@ -68,6 +78,7 @@ impl Rollout {
         for entry in &entries {
             let mut gone = &entry.hidden_by & &replaced;
             // A temporary change of several keys may still hide another one.
+            // So it is forgotten only if none of the entry's other keys has it in a layer that readers can still get.
             for key in entry.bases.keys().filter(|key| !accepted.bases.contains_key(key)) {
                 if gone.is_empty() {
                     break;
@@ -96,7 +107,10 @@ impl Rollout {
         index: u64,
     ) -> Result<(), V::Error> {
         let is_same = |own: &WithheldChange| change.overlaps(&own.namespace, own.first_index, own.index);
+        // A remainder would stand for only a part of the change, so drop it, and list the change whole below.
         self.covered.retain(|own| !(own.is_remainder && is_same(own)));
+        // If this rollout has accepted the change, list it again and compute what readers get without it. If it is
+        // serving the change now, all its served changes return to the queue. `index` is the current log index.
         if !self.entries().any(is_same) {
             self.changes.push(WithheldChange {
                 state: HeldState::Queued,

@@ -62,6 +62,7 @@ pub(super) fn find_conflicts(
     let mut candidates: Vec<_> = indexes
         .filter(|index| replacements[*index].conflict.is_none())
         .collect();
+    // A suspect is an edit whose surroundings our side has changed, so it is the most likely to be misplaced.
     candidates.sort_by_key(|index| replacements[*index].is_suspect);
     check.accept(&candidates, replacements);
     check.add_unmerged(replacements);
@@ -73,6 +74,7 @@ struct Check<'a> {
     settings: [&'a Settings; 3],
     tests: Vec<SyntaxTest>,
     is_stable: &'a dyn Fn(&str) -> bool,
+    /// How many more merged texts may be built and tested.
     attempts: usize,
 }
 
@@ -91,6 +93,7 @@ impl Check<'_> {
             return;
         };
         set_conflicts(candidates, replacements, Some(&conflict));
+        // One replacement is to blame. If both sides added lines there, try them once in the other order.
         if let [only] = candidates {
             if let Some(alternative) = replacements[*only].alternative.take() {
                 replacements[*only].text = alternative;
@@ -105,6 +108,8 @@ impl Check<'_> {
         }
     }
 
+    /// Returns why the merged `text` is unacceptable: a setting has a value that neither side gave it, a syntax test
+    /// fails, or `is_stable` does.
     fn find_fault(&self, text: &str) -> Option<Conflict> {
         let merged = Settings::of(self.file_name, text);
         if let Some(place) = merged.find_misplaced(self.settings) {
@@ -132,6 +137,8 @@ impl Check<'_> {
         unmerged.dedup_by_key(|(_, line)| *line);
         let mut added = Vec::new();
         for (place, line) in unmerged {
+            // `line` counts from 1 and the ranges from 0, so this finds the replacement that includes the line, if any.
+            // One that is a conflict already needs no second mark.
             let next = replacements.get(replacements.partition_point(|it| it.lines.end < line));
             let lines = match next.filter(|it| it.lines.start < line) {
                 Some(around) if around.conflict.is_some() => continue,

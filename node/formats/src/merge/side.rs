@@ -1,4 +1,9 @@
 //! One version of a file in a merge, and its edits.
+//!
+//! A three-way merge has three of these: the base, our side and their side. A `Hunk` is a range of lines in the base
+//! (`old`) with the range that replaces it in this side (`new`). The key of a line identifies its setting, regardless
+//! of the value. Finer edits conflict less: if we change one of two adjacent settings and they change the other, both
+//! apply.
 
 use std::ops::Range;
 
@@ -33,17 +38,22 @@ impl<'t> Side<'t> {
         let [old, new] = keys
             .each_ref()
             .map(|side| side.iter().map(|key| key.text.as_str()).collect::<Vec<_>>());
+        // An empty last hunk makes the loop handle the lines after the last real one.
         let end = Hunk {
             old: old.len()..old.len(),
             new: new.len()..new.len(),
         };
         let (mut edits, mut next) = (Vec::new(), (0, 0));
         for hunk in diff_lines(&old, &new).into_iter().chain([end]) {
+            // The lines between two hunks have equal keys, but may have other values. Pairs that are equal as text are
+            // filtered out at the end.
             edits.extend(line_by_line(next.0..hunk.old.start, next.1));
             next = (hunk.old.end, hunk.new.end);
             let has_no_block = keys[0][hunk.old.clone()]
                 .iter()
                 .all(|key| key.has_place && !key.opens_block);
+            // Where keys differ, as many new lines as old ones are paired in order, and removed settings go one by one.
+            // Anything else stays one edit, such as the removal of a block, which must not apply in part.
             if hunk.old.len() == hunk.new.len() {
                 edits.extend(line_by_line(hunk.old, hunk.new.start));
             } else if hunk.new.is_empty() && has_no_block {

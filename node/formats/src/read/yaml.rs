@@ -22,8 +22,11 @@ pub(crate) fn read_any_tags(text: &str, copied_bytes: &mut usize) -> Result<Vec<
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Dialect {
+    /// For imports and Spring files. An application's own tag is an error, since the value would lose it.
     Core,
+    /// For checking a stored file against a schema. A scalar with an application's own tag is text.
     AnyTags,
+    /// For manifests and Helm values, which must be read as Go's parsers read them.
     Go,
 }
 
@@ -75,8 +78,10 @@ struct Reader<'t, E> {
     dialect: Dialect,
     source: &'t str,
     events: E,
+    /// The completely read nodes that have an anchor, by the parser's ID for it.
     anchors: BTreeMap<usize, Node>,
     budget: ParseBudget,
+    /// What anchors and aliases have copied so far. It is limited, because nested aliases grow exponentially.
     copied_bytes: &'t mut usize,
     unquoted_keys: BTreeSet<(usize, String)>,
 }
@@ -101,6 +106,9 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
             if self.dialect == Dialect::Go && matches!(style, ScalarStyle::Folded | ScalarStyle::Literal) {
                 self.check_block_end(span)?;
             }
+            // Kustomize, Helm and kubectl differ on unquoted scalars, and Kustomize alters folded ones, so for Go these
+            // stay `Styled` and the caller decides. A quoted scalar is text, unless a tag such as `!!int` says
+            // otherwise.
             if self.dialect == Dialect::Go && style == ScalarStyle::Folded {
                 Value::Styled(text.to_owned(), style)
             } else if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
@@ -155,6 +163,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
         let (mut members, mut merged) = (Members::new(), Members::new());
         while let Some(event) = self.next_in_collection()? {
             let is_merge = event.0.scalar() == Some(("<<", ScalarStyle::Plain));
+            // A key keeps its spelling, so `1.10` and `on` are not renamed. Only an alias has to be resolved.
             let written = event.0.scalar().map(|(text, _)| text.to_owned());
             let Node { line, value: name, .. } = self.read_node(event, depth)?;
             let is_unquoted = self.dialect == Dialect::Go && !matches!(name, Value::Text(_));
@@ -181,6 +190,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
                 members.push((name, Node::new(line, value).with_text_line(text_line)));
             }
         }
+        // The mapping's own keys override those from `<<`, wherever they stand.
         if !merged.is_empty() {
             let mut names: BTreeSet<_> = members.iter().map(|(name, _)| name.clone()).collect();
             members.extend(merged.into_iter().filter(|(name, _)| names.insert(name.clone())));

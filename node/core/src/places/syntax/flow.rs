@@ -1,8 +1,12 @@
 //! Reads JSON, and the bracketed lists and tables of YAML, TOML and HCL.
+//!
+//! The result is a `Tree`, whose nodes are referred to by index. `{"hosts": ["a", "b"]}` gives a member `hosts` with
+//! two items. Invalid text is read as far as possible, because the edit that broke a file must still be found in it.
 
 use super::words::{scalar, unquote, unquoted};
 use super::{Label, Line, Tree};
 
+/// Reads all `lines` as JSON, in which entries need commas between them, and adds the entries below `node`.
 pub(super) fn read(tree: &mut Tree, node: usize, mut lines: &[Line<'_>]) {
     while let Some((first, following)) = lines.split_first() {
         lines = &following[read_brackets(tree, node, *first, following, true)..];
@@ -19,6 +23,7 @@ fn read_brackets(tree: &mut Tree, node: usize, first: Line<'_>, following: &[Lin
         tree,
         root: node,
         open: Vec::new(),
+        // The first opening bracket is the value of `node` itself, and adds no node.
         named: Some(node),
         needs_commas,
         unfinished: None,
@@ -52,6 +57,7 @@ impl Reader<'_> {
         for (offset, character) in unquoted(code) {
             let text = &code[start..offset];
             match character {
+                // Only the first `:` or `=` of an entry in braces ends a name. Any other is part of a value.
                 ':' | '=' if self.named.is_none() && matches!(self.open.last(), Some((_, '{'))) => {
                     let label = Label::Member(unquote(text.trim()).to_owned());
                     self.named = Some(self.add_entry(label, number));
@@ -64,6 +70,7 @@ impl Reader<'_> {
                 ',' | '}' | ']' => {
                     self.add_scalar(text, number);
                     self.named = None;
+                    // A comma finishes the entry. After a closing bracket, the whole list or table awaits its comma.
                     self.unfinished = self.open.pop_if(|_| character != ',').map(|(node, _)| node);
                 }
                 _ => continue,
@@ -77,6 +84,7 @@ impl Reader<'_> {
         self.open.last().map_or(self.root, |(node, _)| *node)
     }
 
+    /// Returns the node that gets the next value: the member that has just been named, or else a new list item.
     fn next_node(&mut self, line: usize) -> usize {
         self.named.take().unwrap_or_else(|| self.add_entry(Label::Item, line))
     }
@@ -97,6 +105,7 @@ impl Reader<'_> {
         if text.is_empty() {
             return;
         }
+        // Text outside all brackets becomes an item below the root, rather than the root's own value.
         self.named.take_if(|node| *node == self.root);
         let node = self.next_node(line);
         self.unfinished = Some(node);

@@ -1,4 +1,8 @@
 //! Reads texts whose indentation is their structure: YAML, sections as in `HAProxy`, and plain lines.
+//!
+//! The result is a `Tree`, whose nodes are referred to by index. A line belongs to the nearest open node that is
+//! indented less. `pool: 10` is a member, and `- a` is a list item. Any other line is plain, such as `backend web` and
+//! the `timeout server 5s` below it, which become a section and one of its directives.
 
 use super::words::{assignment, mapping, split_words};
 use super::{Label, Line, Tree};
@@ -40,6 +44,7 @@ impl Reader<'_> {
         }
         let mut column = indentation(line);
         let mut parent = self.find_parent(column, after_dash(code).is_some(), number);
+        // Each leading dash opens a list item, and the rest of the line is read as if it began after the dash.
         let mut item_column = None;
         while let Some(rest) = after_dash(code) {
             parent = self.tree.add(parent, Label::Item, number);
@@ -48,12 +53,15 @@ impl Reader<'_> {
             column += code.len() - rest.len();
             code = rest;
         }
+        // `name=value` is a setting, except in a list item such as `- LEVEL=debug`, which is one text. Only `name:` can
+        // have deeper lines as its children.
         let assigned = assignment(code).filter(|_| item_column.is_none());
         if let Some((name, value)) = assigned.or_else(|| mapping(code)) {
             let node = self.tree.add(parent, Label::Member(name.to_owned()), number);
             self.open.extend(assigned.is_none().then_some((node, column)));
             return self.read_value(node, column, (number, value), following);
         }
+        // The rest is the value of the item just opened, or a bracketed value on the line after its name.
         if item_column.is_some() || code.starts_with(['[', '{']) && !self.tree.nodes[parent].has_children {
             return self.read_value(parent, item_column.unwrap_or(column), (number, code), following);
         }
@@ -75,6 +83,8 @@ impl Reader<'_> {
             .get_or_insert_with(|| self.tree.add(self.root, Label::Document, line))
     }
 
+    /// Gives `node` its value, and returns how many of the `following` lines that took. A YAML block scalar (`|` or
+    /// `>`) takes all deeper lines, which are read as a file of their own.
     fn read_value(&mut self, node: usize, column: usize, first: Line<'_>, following: &[Line<'_>]) -> usize {
         let modifiers = first.1.strip_prefix(['|', '>']);
         if !modifiers.is_some_and(|it| it.len() <= 2 && it.bytes().all(|byte| b"+-123456789".contains(&byte))) {
@@ -86,6 +96,10 @@ impl Reader<'_> {
         taken
     }
 
+    /// Adds a line that is neither a member nor a list item.
+    ///
+    /// Below a member or item, it continues that value. Outside any section, it opens one if the next line is deeper.
+    /// Otherwise it is a directive where those are expected, and else an item without a name.
     fn add_plain_line(&mut self, parent: usize, column: usize, (number, code): Line<'_>, following: &[Line<'_>]) {
         let is_code = |line: &str| !line.trim().is_empty() && !line.trim_start().starts_with('#');
         let next = following.iter().find(|(_, line)| is_code(line));
