@@ -68,8 +68,9 @@ pub(crate) fn base_of_undo<V: StateView>(
     Ok(Some(base.number))
 }
 
-/// Drops versions from the oldest up to `newest`, and stops at the first that was published after `cutoff`. It advances
-/// `entry.oldest_version`, also past pinned versions, and the caller must store `entry`.
+/// Drops versions from the oldest up to `newest`, and stops at the first that was published after `cutoff`.
+///
+/// It advances `entry.oldest_version`, also past pinned versions, and the caller must store `entry`.
 fn prune_up_to<V: StateView>(
     view: &V,
     entry: &mut ConfigEntry,
