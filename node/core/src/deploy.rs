@@ -1,5 +1,9 @@
 //! Deploys: edits of an adopted `ConfigMap` that the operator publishes without review, as one direct write of several
 //! keys. [`DeployScopes`] is the setting that allows them, and `record` what the nodes remember of each.
+//!
+//! A deploy is *staged* if it goes through a canary first, and *applied* if its pods had it before it was published. A
+//! key's *stack* lists its *unsettled* changes, which are temporary or still in a rollout, newest first. A *layer* is
+//! what one of them has made of the key.
 
 mod record;
 mod warnings;
@@ -68,6 +72,7 @@ impl DeployBase {
     ) -> Result<Self, V::Error> {
         let mut history = History::new(view);
         let (mut value, mut is_secret) = (None, false);
+        // The settled layer comes last, so its value is the one that remains.
         for layer in history.layers(namespace, key, withheld)? {
             let version = view.version(namespace, key, layer.number)?;
             is_secret |= layer.digest.is_some() && version.as_ref().is_some_and(Version::is_secret);
@@ -89,6 +94,9 @@ impl DeployBase {
 
     /// Whether a staged deploy of `change` is a trial: it was merged into the temporary value of `key`, and is to be withdrawn
     /// after the stages, so that the temporary value still ends by itself.
+    ///
+    /// That needs a rollout that restarts pods, and a deploy that does not delete the key. The deploy must have been
+    /// merged into the temporary value and must change it, and that value must differ from the settled one.
     pub fn is_trial<V: StateView>(
         view: &V,
         lineage: &[Arc<ConfigNamespace>],
@@ -104,6 +112,7 @@ impl DeployBase {
             return Ok(false);
         };
         let mut layers = stack.unsettled.iter();
+        // Readers do not get a failed change, except for an activation.
         let served = layers.find(|(_, it)| !it.change.has_failed() || it.change.is_activation());
         let Some((layer, _)) = served.filter(|(layer, _)| layer.temporary.is_some()) else {
             return Ok(false);

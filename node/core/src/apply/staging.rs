@@ -30,6 +30,9 @@ use crate::state::{Change, StateView};
 use crate::unsettled::{History, Withheld, rollouts_around};
 
 /// Adds to `rows` what they mean for rollouts.
+///
+/// It first adjusts the rollout of each namespace whose settings are written. It then describes the written versions
+/// once, as a `Publish`, and enters that or the ending into every ledger above, at and below their namespace.
 pub(super) fn stage_changes<V: StateView>(
     context: &Context<'_, V>,
     command: &Command,
@@ -49,7 +52,8 @@ pub(super) fn stage_changes<V: StateView>(
         }
     }
 
-    // These write entries only to record failures.
+    // These commands have updated the ledgers themselves, and write a key's entry only to record a failure.
+    // `WithdrawDeploy` writes no version if it fails the deploy instead of undoing it.
     let fails_deploy =
         matches!(command, Command::WithdrawDeploy(_)) && !rows.iter().any(|row| matches!(row, Change::PutVersion(_)));
     if fails_deploy || matches!(command, Command::MoveRollout(_) | Command::DecideRollout(_)) {
@@ -63,6 +67,7 @@ pub(super) fn stage_changes<V: StateView>(
     }
 
     let ended = ending::find_ended_change(context, command, rows)?;
+    // An automatic undo of a change that was accepted untested counts as that change's failure.
     if let (Some(undone), Command::UndoRollout(_) | Command::UndoWrite(_)) = (&ended, command) {
         record_if_untested(context, undone, rows).map_err(ApplyError::Storage)?;
     }
@@ -80,6 +85,8 @@ pub(super) fn stage_changes<V: StateView>(
         return Ok(());
     }
 
+    // `withheld` is an index of the changes in these ledgers. `history` reads each key's versions, and after an ending
+    // it already leaves the ended change out.
     let withheld = Withheld::by(&owners);
     let mut history = match &ended {
         Some(ended) => History::after_ending(context.view, ended.index),
@@ -94,6 +101,7 @@ pub(super) fn stage_changes<V: StateView>(
         .filter(|row| matches!(row, Change::PutNamespace(_)))
         .collect();
     for owner in &owners {
+        // If the command writes this namespace too, build on that row, or the new one would revert it.
         let written = namespace_rows
             .iter()
             .rev()

@@ -1,5 +1,10 @@
 //! Finds the approver rules that an edit must meet: those of its namespace, and those of the protected views that it
 //! changes.
+//!
+//! An approver rule, an item of `workflow.approvers`, names who must approve changes of the keys that match its
+//! patterns. A view is *protected* if it has `workflow.protectInherited`. A *spelling* is one of the names that Spring
+//! reads as the same setting. A pattern can also match *inside* an object or file; only the leader parses values, and
+//! it reports those patterns in `override_impact`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,6 +75,8 @@ impl Effect {
     }
 
     /// The approver rules that the protected views impose. A rule appears once for each view that it applies to.
+    ///
+    /// It applies if a pattern matches a key whose value changes in that view, or a changed setting inside a value.
     pub(crate) fn protected_rules<'a>(&'a self, cluster: &'a ClusterRecord) -> impl Iterator<Item = MatchedRule<'a>> {
         // All views have the same edited keys.
         let edited = self
@@ -113,8 +120,10 @@ impl Effect {
         keys.filter(move |key| key.changes_origin() || is_flipped(key))
     }
 
-    /// The stored versions on either side of [`Self::replacements`]. Before cluster version 7, which asks for
-    /// `every_layer`, the published version of a key hid those beneath it.
+    /// The stored versions on either side of [`Self::replacements`], each once.
+    ///
+    /// `every_layer` is true from cluster version 7 on. Without it, only the first version of a key in each namespace
+    /// is listed, which leaves out those that its temporary or failed changes have replaced.
     pub(super) fn stored_values(&self, every_layer: bool) -> impl Iterator<Item = (&ConfigKey, &Origin)> {
         let mut seen = BTreeSet::new();
         let sides = self

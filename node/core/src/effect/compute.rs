@@ -1,4 +1,10 @@
 //! Computes an [`Effect`]: resolves each key from the root down, once with the stored values and once with the edit.
+//!
+//! The namespace's own view comes first. Each descendant then starts from its parent's view, and records only the keys
+//! that it overrides. Keys are referred to by their index in the sorted list of edited keys, `base_keys`.
+//!
+//! An override *shields* a descendant from the edit, unless the key is `final`. It has a *gap* if it can still go away,
+//! because it is temporary or has not finished its rollout. The edit then counts as reaching that descendant.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -52,11 +58,13 @@ impl Effect {
         let Some((namespace, ancestors)) = lineage.split_first() else {
             return Ok(None);
         };
+        // `true` includes inherited values, which only the rules before cluster version 3 leave out.
         let (mut effect, becomes_final) = compute_own_effect(view, namespace, ancestors, edit, true)?;
         // A new namespace has no keys, so the views of its descendants do not change.
         if !matches!(edit, Edit::Create) {
             let mut shields = Shields::new(view, &namespace.path)?;
             if let Some(shields) = &mut shields {
+                // Also compare the edit with the values that temporary or failed changes have replaced.
                 shields.look_beneath(&mut effect, written)?;
             }
             effect.add_descendants(view, &becomes_final, shields.as_mut())?;
@@ -84,6 +92,8 @@ impl Effect {
         ))
     }
 
+    /// Lists the overridden keys whose old or new value is an object or file. Spring merges those with the override, so
+    /// the edit may reach the descendant all the same.
     fn find_merged_keys<V: StateView>(&self, view: &V, edit: &Edit<'_>) -> Result<Vec<ConfigKey>, V::Error> {
         let overridden = self.descendants.iter().flat_map(|it| it.overrides.keys());
         let overridden: BTreeSet<usize> = overridden.copied().collect();
@@ -110,6 +120,8 @@ impl Effect {
         Ok(merged)
     }
 
+    /// Adds the view of each inheriting descendant. `becomes_final` has the keys that start to win over overrides, and
+    /// `shields` is `None` before cluster version 5.
     fn add_descendants<V: StateView>(
         &mut self,
         view: &V,
@@ -135,6 +147,8 @@ impl Effect {
             let mut overrides = Arc::clone(&parent.overrides);
             let mut unshielded = parent.unshielded.clone();
             if let Some(shields) = &mut shields {
+                // A final key also overrides a value that the descendant has deleted, if that deletion can be taken
+                // back.
                 let final_keys = becomes_final.iter().filter_map(|index| keys.get(*index).copied());
                 if shields.has_returning_override(&namespace.path, final_keys)? {
                     self.override_impact.overridden.insert(namespace.path.clone());
@@ -150,10 +164,12 @@ impl Effect {
                         .as_mut()
                         .map(|shields| shields.find_gaps(&namespace.path, above));
                     let gaps = gaps.transpose()?.unwrap_or_default();
+                    // Leave the override out, so that this view shows the edit, and note which changes hide it for now.
                     if !gaps.is_empty() {
                         unshielded.extend(gaps.into_iter().map(|change| (above.key.clone(), change)));
                         continue;
                     }
+                    // A lasting override shields this view even if its parent's has a gap.
                     unshielded.retain(|(key, _)| *key != above.key);
 
                     let key = KeyEffect {
@@ -314,6 +330,8 @@ impl KeyEdit {
                     version: 0,
                     digest,
                 });
+                // Version 0 marks the value that the edit writes. A final key starts to override when it gets a value
+                // again.
                 let is_final = was_final()?;
                 (
                     Some(EffectiveValue { origin, is_final }),

@@ -2,6 +2,10 @@
 //!
 //! Apply never evaluates a schema. It computes the effect again and compares this digest, so a verdict counts only for the state
 //! that it was made for.
+//!
+//! The *verdict* is the leader's validation result. Its `ReadSet` says what the leader read besides the edited keys.
+//! The digest must cover all of that, or a stale verdict could pass. It should cover no more, or unrelated writes would
+//! force another validation. Each field has a one-letter tag, which only keeps different kinds of field apart.
 
 use std::collections::BTreeSet;
 
@@ -51,11 +55,13 @@ impl Effect {
         // ones.
         let mut read_whole = BTreeSet::new();
         for view_effect in self.views() {
+            // The leader had no reason to read a view without a schema, unless it searched descendants for overrides.
             if !read.all_descendants && self.merged_keys.is_empty() && view_effect.schema_owners().next().is_none() {
                 continue;
             }
 
             input.push_field(b'v', view_effect.path().as_str(), view_effect.layer_count as u64);
+            // A cross-key schema relates keys to each other, so validating a changed view reads every key that it has.
             let mut is_cross_key = false;
             for owner in view_effect.schema_owners() {
                 input.push_field(b's', owner.path.as_str(), owner.revision);
@@ -74,6 +80,7 @@ impl Effect {
             input.push_field(b'c', path.as_str(), view.content_revision(path)?);
         }
 
+        // The leader has matched these patterns against the settings inside these stored values.
         if read.approver_rules {
             for pattern in self.rule_patterns() {
                 input.push_field(b'p', pattern, 0);
@@ -83,6 +90,7 @@ impl Effect {
             }
         }
 
+        // What a rollout serves depends on its newest change, and on its revision, which rises when it moves.
         for path in &read.rollouts {
             let rollout = view.namespace(path)?.and_then(|owner| owner.rollout.clone());
             let newest = rollout.as_ref().and_then(|rollout| rollout.changes.last());

@@ -1,4 +1,10 @@
 //! The effect of a publish request: computing it, recording it at submission, and comparing it with what was recorded.
+//!
+//! The *effect* is how a change alters effective views. A view is *protected* if it has `workflow.protectInherited`, so
+//! that its own approvals and freezes apply to the values that it inherits. A request *reveals* a stored value if
+//! readers get it only afterwards, as when an override is deleted or `final` is cleared. Reviewers approve those values
+//! too, so the request records them in `inheritance`, and is outdated if they change. `spec()` is `None` for a
+//! governance request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -84,6 +90,8 @@ impl PublishRequest {
         };
         let written = self.effective_changes().map(|change| change.key).collect();
         let mut effect = Effect::compute_for_request(view, lineage, &edit, &written)?;
+        // `reach` has the affected descendants that only the leader can find, by parsing values. Keep those found so
+        // far.
         if let Some((effect, recorded)) = effect.as_mut().zip(self.inheritance.as_ref()) {
             effect.add_override_impact(&recorded.reach);
         }
@@ -142,6 +150,8 @@ impl PublishRequest {
         } else {
             self.required_approvals_for(effect, cluster)
         };
+        // A governance request needs these further approvals only for the values that it changes, so publishers may
+        // give them.
         if required > self.required_approvals && self.spec().is_none() {
             self.inheritance.get_or_insert_default().counts_publishers = true;
         }
@@ -168,11 +178,14 @@ impl PublishRequest {
         let mut seen = BTreeSet::new();
         let rules = effect.own_rules(keys, cluster).chain(effect.protected_rules(cluster));
         for matched in rules.filter(|it| seen.insert((it.namespace, it.rule))) {
+            // If a descendant sets the rule, `below` is that descendant's lineage, and otherwise it is empty. Its
+            // reviewers are recorded, because they can meet the rule without a role in the request's namespace.
             let lineage = matched.view.lineage();
             let owner = lineage.iter().position(|it| it.path == *matched.namespace);
             let owner = owner.filter(|_| is_current && matched.namespace.is_below(&self.namespace));
             let below = owner.and_then(|position| lineage.get(position..)).unwrap_or_default();
             let reviewers = authorized_subjects(below, matched.rule.required_action());
+            // An urgent request bypasses a descendant's rule for machines if it could also pass a freeze there.
             let may_be_passed = matched.rule.machines && self.terms.urgent && !below.is_empty();
             requirements.add(RequiredRule {
                 is_passed_below: may_be_passed && could_lift_freeze(self, below, &cluster.identity),
@@ -180,6 +193,8 @@ impl PublishRequest {
             });
         }
         requirements.any_spelling = is_current && !requirements.rules.is_empty();
+        // Only requests for values can be approved through pull requests, so only they need a minimum of native
+        // approvals.
         if self.spec().is_some() {
             let views = std::iter::once(&effect.own).chain(effect.protected_views(cluster));
             let sources =

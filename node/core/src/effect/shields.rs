@@ -5,6 +5,9 @@
 //! overrides `limit` for one hour, and `/shop` changes `limit` meanwhile. `/shop/eu` gets the new value when the hour
 //! is over, so the edit must meet its schema and approvers now. Such an override is a *gap* in the shield. Likewise, an
 //! edit is compared with the value *beneath* a temporary or failed one, which is the value that it replaced.
+//!
+//! A key's *stack* lists its unsettled changes, newest first, above its last settled value. A *layer* is what one of
+//! them has made of the key. The *lasting* layer is the newest one that is neither temporary nor failed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -42,6 +45,8 @@ impl<'v, V: StateView> Shields<'v, V> {
 
     /// Compares each written value with the one beneath the key's temporary and failed changes. Repeating one of those
     /// is a change, although the published value stays the same. Call it before adding descendants.
+    ///
+    /// `written` has the keys of which a request writes a new version, even with the published value.
     pub(super) fn look_beneath(&mut self, effect: &mut Effect, written: &BTreeSet<&ConfigKey>) -> Result<(), V::Error> {
         if effect.is_governance {
             return Ok(());
@@ -50,6 +55,7 @@ impl<'v, V: StateView> Shields<'v, V> {
             let Some(stack) = self.history.stack(self.source, &key.key, &self.withheld)? else {
                 continue;
             };
+            // This is `None` for a deletion, even if the key then inherits a value.
             let new = key.after().filter(|after| after.is_new()).map(|after| after.digest);
             key.differs_beneath = written.contains(&key.key) && stack.layers().any(|layer| layer.digest != new);
             let mut layers = vec![stack.lasting().clone()];
@@ -61,6 +67,7 @@ impl<'v, V: StateView> Shields<'v, V> {
                 );
                 layers.dedup_by_key(|layer| layer.original);
             }
+            // The first layer is the published value, with which `effect` has compared the edit already.
             for layer in layers.iter().filter(|layer| stack.layers().next() != Some(*layer)) {
                 key.differs_beneath |= layer.digest != new;
                 let (origin, is_final) = (layer.origin(self.source), key.was_final());
@@ -81,9 +88,11 @@ impl<'v, V: StateView> Shields<'v, V> {
     ) -> Result<Vec<Arc<Unsettled>>, V::Error> {
         let key = &inherited.key;
         let is_changed = inherited.changes_origin() || inherited.changes_value();
+        // An unchanged key needs no shield, and the caller resolves a final key, which wins over any override.
         if !is_changed || inherited.was_final() || inherited.is_final() {
             return Ok(Vec::new());
         }
+        // A rollout still withholds a change of the key's `final` flag, so for some readers the override does not win.
         if let Some(flip) = self.withheld.flipping_final(self.source, key) {
             return Ok(vec![Arc::clone(flip)]);
         }

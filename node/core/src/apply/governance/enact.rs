@@ -1,5 +1,9 @@
 //! Writes the state changes of a governance change that was approved or needs no approval, with one function for each
 //! kind of change.
+//!
+//! A namespace's *claim* names the `ConfigNamespace` object that manages it, and its `governance_stamp` identifies the
+//! spec in force. The state may have changed during the review, so most functions check the change again. The caller
+//! records the returned audit event.
 
 use std::sync::Arc;
 
@@ -48,7 +52,8 @@ pub(crate) fn apply_settings<V: StateView>(
     if context.has(Feature::ComposableSettings) {
         // Other fields may have changed since the request was opened.
         rules::check_settings(context, &settings)?;
-        // A successor's recovery removes the owner, which no other change may.
+        // A recovery of root admins that names a successor removes the cluster's owner from the admins, which
+        // `check_update` would refuse.
         if request.requirements.successor.is_none() {
             check_update(context, namespace, &settings, ancestors)?;
         }
@@ -70,6 +75,8 @@ pub(crate) fn apply_settings<V: StateView>(
         (change.claim.clone(), change.governance_stamp)
     };
 
+    // The link to the last governance request stays only if that is another request, and this one changes single
+    // fields.
     let other_request = namespace.governance_request.clone();
     write_namespace(
         journal,
@@ -215,6 +222,7 @@ pub(crate) fn write_root_admins<V: StateView>(
 ) -> ConfigNamespace {
     let updated = ConfigNamespace {
         settings: with_root_admins(root, governance),
+        // The settings of `/` no longer come from the stamp of a `ConfigNamespace`.
         governance_stamp: None,
         updated_at: context.time,
         updated_by: requested_by.clone(),
@@ -231,6 +239,7 @@ pub(crate) fn apply_stamp_key<V: StateView>(
     journal: &mut Journal,
     key: &StampKey,
 ) -> ApplyResult<GovernanceAudit, V> {
+    // Only its errors matter here. Storing the same key again is harmless.
     is_registered(context, key)?;
     journal.put(Change::PutStampKey(key.clone()));
     Ok(GovernanceAudit {
@@ -279,8 +288,12 @@ pub(crate) fn with_root_admins(root: &ConfigNamespace, desired: &ClusterGovernan
     settings
 }
 
-/// Returns the time up to which `settings` use up merged pull requests, and the ledger that goes with them. Correcting
-/// only the files keeps both.
+/// Decides which merged pull requests can still approve requests once `settings` apply. Returns a new cut-off time, if
+/// any, and the namespace's record of pinned IDs and rejected values.
+///
+/// Turning `workflow.pullRequests` on, or pointing it at another repository or branch, starts afresh: only pull
+/// requests that are merged from now on count. Changing only its files keeps the cut-off time and the record, from
+/// cluster version 4 on.
 fn follow_source<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,

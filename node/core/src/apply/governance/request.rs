@@ -59,6 +59,13 @@ pub(crate) struct RequestOptions<'a> {
     pub(crate) successor: Option<&'a Principal>,
 }
 
+/// Like `open_governance_request`, with `options`. It adds to `journal`, which may have the part of the change that
+/// needs no approval.
+///
+/// The request needs one approval, or two if a machine asks, and more if it changes the values of protected namespaces.
+/// The caller and the authors of its loosenings cannot give them. A recovery waits for its delay instead. A request
+/// that ends a cluster's ownership waits for its new root admins, unless `is_immediate` is set. Any other one skips
+/// review if its authors could make the change alone.
 pub(crate) fn open_governance_request_with<V: StateView>(
     context: &Context<'_, V>,
     mut journal: Journal,
@@ -68,6 +75,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     options: RequestOptions<'_>,
 ) -> ApplyResult<StateUpdate, V> {
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+    // Refuse to remove or narrow a rollout while that would give a failed change to applications.
     if let GovernanceChange::Settings(change) = &change
         && context.has(Feature::UnsettledChanges)
         && change.scope != SettingsScope::Deletion
@@ -84,6 +92,8 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     let link = link_to_request(context.cluster()?, current, &change, &id);
     let writers = change.loosenings().iter().flat_map(|loosened| &loosened.written_by);
     let contributors = writers.cloned().chain(caller.principal_and_login()).collect();
+    // `spec_digest` identifies the change alone. `digest`, which reviewers approve, also covers the state that it is
+    // based on.
     let spec_digest = Digest::of_canonical(&change);
     let digest = content_digest(context, current, &change, current.revision)?;
 
@@ -136,6 +146,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
         context.has(Feature::DeployFloors) && accepts_more_deploys(&request, current);
 
     let reason = StoredText::comment_of(&request);
+    // The step also records the caller's groups that are among the new root admins.
     let mut submitted = submission_step(context, identity, caller, reason.clone());
     submitted
         .groups
@@ -145,6 +156,8 @@ pub(crate) fn open_governance_request_with<V: StateView>(
         request.required_approvals = new_admins::required_approvals(&request, identity);
     }
 
+    // A change of `inherit` or `final` can give readers other stored values. Those must not be temporary or still in a
+    // rollout, or reviewers would see one value and applications could get another.
     check_request_reveals_settled_values(context, &request, lineage)?;
     let effect = effect_of_request(context, &request, lineage, options.verdict)?;
     if let Some(effect) = &effect {
@@ -316,6 +329,7 @@ pub(crate) fn pending_outcome<V: StateView>(
         return Ok(None);
     };
     if change.governance_stamp() != Some(stamp_digest(stamp)) {
+        // Another stamp opened the last request. Compare their times, allowing for a reset of the log's time since.
         let resets = &context.cluster()?.time_resets;
         let submission = request.steps.first();
         let asked_at =

@@ -1,4 +1,11 @@
 //! Updates a config namespace. What tightens governance applies immediately; what loosens it opens a governance request.
+//!
+//! The desired settings come from a `ConfigNamespace` object or over HTTP. An object has a *claim*, which names it as
+//! the manager of the namespace, and asks for its whole spec. An HTTP update is *partial* from cluster version 4 on: it
+//! asks only for the fields that it changes.
+//!
+//! A *loosening* is a change that weakens a safeguard, and its authors cannot approve it. For example, if an update
+//! grants Bob a role and revokes Eve's, Eve loses hers at once, and Bob gets his when another admin approves.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,6 +42,7 @@ pub(crate) fn update_namespace<V: StateView>(
     authorize(&caller.actor, Action::Govern, lineage, desired.path)?;
     check_update(context, current, desired.settings, ancestors)?;
     if desired.path.is_root() {
+        // Adding a second person as root admin turns review on, so an object for `/` must not keep approval off.
         let root = ConfigNamespace {
             claim: desired.claim(),
             settings: desired.settings.clone(),
@@ -52,6 +60,8 @@ pub(crate) fn update_namespace<V: StateView>(
     )?;
 
     let replaced = replaced_requests(context, desired, current)?;
+    // A repeated update keeps its open request, with the approvals so far. But a request that would now weaken other
+    // approver rules or reveal other inherited values can no longer be published, so it is replaced.
     if let [only] = replaced.as_slice()
         && is_repeated_by(only, desired, current)
         && !weakens_other_rules(only, current)
@@ -97,8 +107,9 @@ pub(crate) fn update_namespace<V: StateView>(
     }
 
     let loosened = find_loosenings(context, &namespace, desired.settings, ancestors)?;
-    // An object's spec carries the edits of others along. A partial update has only what its caller asks for, so two
-    // admins who both ask for it do not lock each other out.
+    // An object's spec still has the loosenings of its last unpublished request, so those keep their authors. A partial
+    // update has only what its caller asks for. If it kept earlier authors too, two admins who each asked for the same
+    // loosening would both be barred from approving it.
     let last = current.governance_request.as_ref().filter(|_| !desired.is_partial);
     let earlier = ungranted_loosenings(context, last)?;
     let change = GovernanceChange::Settings(desired.to_settings_change(&namespace.settings, loosened, &earlier));
@@ -151,7 +162,11 @@ fn is_adoption(desired: &DesiredNamespace<'_>, current: &ConfigNamespace) -> boo
     desired.claim.is_some() && current.claim.is_none()
 }
 
-/// The open requests that this update replaces: those for a field that it changes too, and those for all settings.
+/// Lists the open requests for the namespace's settings that this update withdraws.
+///
+/// A request for single fields is replaced if the update changes one of them. An update that is not partial replaces it
+/// in any case, unless it is a recovery of root admins. Of the other requests, the update replaces the namespace's last
+/// governance request, and any request to delete the namespace.
 fn replaced_requests<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,

@@ -5,6 +5,10 @@
 //! old state. For example, when a temporary fix of a failed value expires, readers return to the last good value rather
 //! than to the failed one. If the ending exposes a value that no stage has tested, the running changes return to the
 //! queue.
+//!
+//! A change is *served* while some readers have it, and *hidden* while a later temporary value overrides one of its
+//! keys. `step_back` returns the served changes to the queue. `mark_switched` records that readers may get other values
+//! from this log index on.
 
 use std::collections::BTreeSet;
 
@@ -74,12 +78,15 @@ impl Ending<'_> {
     ) -> ApplyResult<(), V> {
         let index = context.position.index;
         let has_versions = !self.restore.change.versions.is_empty();
+        // Only a change that was accepted before cluster version 5 can be listed here.
         if rollout.replaced_unproven.remove(&self.ended.index) && has_versions {
             self.legacy_withhold_restore(rollout);
             return Ok(());
         }
 
         let before = rollout.changes.clone();
+        // Note which changes are hidden before the temporary one goes. One that is then served and no longer hidden has
+        // a value that the stages so far have not tested.
         let reveals_hidden = context.has(Feature::HiddenChanges)
             && self.ended.is_temporary()
             && rollout.running().contains(&self.ended.index);
@@ -97,6 +104,9 @@ impl Ending<'_> {
             reveals_untested |= !(&hidden & &rollout.served()).is_subset(&rollout.hidden(&owner.path));
         }
 
+        // `uncover` computes again which versions readers get for the ended change's keys. It names a key for which
+        // they would need a version that is no longer stored. A temporary change may end all the same, and a rollout
+        // that only watches withholds nothing.
         let lost = rollout.uncover(history, self.ended).map_err(ApplyError::Storage)?;
         if let Some(key) = lost.filter(|_| !self.ended.is_temporary() && rollout.scope != RolloutScope::Watch) {
             Err(undo_unavailable(format!(
@@ -104,7 +114,8 @@ impl Ending<'_> {
             )))?;
         }
 
-        // The rollout has been removed, and only its record is left.
+        // The rollout has been removed, and its record keeps only failed changes. If `uncover` has brought one of them
+        // back into `changes`, nothing could withhold it.
         if rollout.enabled_at.is_none() {
             if let Some(failed) = rollout.changes.first() {
                 let name = failed.name();
@@ -115,6 +126,7 @@ impl Ending<'_> {
             return Ok(());
         }
 
+        // The running changes also start over if the leader has found them invalid beside the restored values.
         if reveals_untested || self.restore.conflicts_in(&owner.path) {
             rollout.step_back(index);
         }
@@ -129,6 +141,9 @@ impl Ending<'_> {
     }
 
     /// Stops the requests that list a value of the ended change, since only their other keys would be served.
+    ///
+    /// A request *lists* a value if it names the key with the value that it already has, as each edit of a `ConfigSet`
+    /// does.
     fn stop_incomplete_requests<V: StateView>(
         &self,
         context: &Context<'_, V>,

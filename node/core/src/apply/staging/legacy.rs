@@ -1,4 +1,12 @@
 //! Staging before cluster version 5, which works out what readers get from the rows that each command writes.
+//!
+//! A cluster below version 5 still runs this code, and old log entries must replay to the same state, so its results
+//! must not change. `upgrade_ledgers` converts its records for the current code.
+//!
+//! A *ledger* (`Rollout`) lists the published changes that a namespace's rollout still withholds, each under the log
+//! index of its publish. An entry's `versions` are those that readers get instead, with 0 for no value. `source` is the
+//! namespace whose keys the command writes, and the *targets* are those whose ledgers it concerns. `relates_keys` is
+//! true if a schema relates keys to each other, so that leaving one change out can make another invalid.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -132,6 +140,7 @@ fn end_held_values<V: StateView>(
 /// Starts or ends the rollout of `namespace` as its settings say, and restarts an attempt whose stage is gone.
 fn follow_settings<V: StateView>(context: &Context<'_, V>, namespace: &mut ConfigNamespace) -> ApplyResult<(), V> {
     let (rules, index) = (namespace.settings.safeguards().rollout, context.position.index);
+    // An empty `Rollout` has no `enabled_at`, which marks it as removed.
     let mut rollout = match (rules, namespace.active_rollout()) {
         (None, None) => return Ok(()),
         (None, Some(_)) => Rollout::default(),
@@ -260,6 +269,11 @@ impl Publish {
         Ok(())
     }
 
+    /// Enters the change into `rollout`, the ledger of `path`.
+    ///
+    /// Undoing a change that the ledger lists cancels that entry. A change that these readers cannot see is left out.
+    /// An undo that restores a good value needs no stages, and is queued only if it must be validated with other
+    /// withheld changes. Everything else is queued.
     fn add_to<V: StateView>(
         &self,
         context: &Context<'_, V>,
@@ -267,6 +281,7 @@ impl Publish {
         rollout: &mut Rollout,
     ) -> ApplyResult<(), V> {
         let index = context.position.index;
+        // An entry whose `first_index` differs has merged several publishes, so one of them cannot be cancelled alone.
         let is_undone = |it: &WithheldChange| Some(it.index) == self.undoes && it.first_index == it.index;
         if let Some(position) = rollout.changes.iter().position(is_undone) {
             self.cancel(rollout, position, index);
@@ -284,6 +299,8 @@ impl Publish {
             return Ok(());
         }
         let mut same_source = rollout.changes.iter().filter(|it| it.namespace == change.namespace);
+        // The restored value is good unless it never finished a rollout, or another change of its key is still
+        // withheld.
         change.is_undo = self.undoes.is_some_and(|it| !rollout.replaced_unproven.contains(&it))
             && !same_source.any(|it| it.versions.keys().any(|key| change.versions.contains_key(key)));
         if change.is_undo && (!self.relates_keys || rollout.changes.is_empty()) {

@@ -5,6 +5,9 @@
 //! unchanged, as each edit of a `ConfigSet` does. It *carries* the change if it writes a new value that keeps its
 //! edits, such as the next edit of the same file. Either way, the earlier change goes into `needs`. If the request also
 //! replaces a part of it, as a fix does, it goes into `corrects` too.
+//!
+//! A key's *stack* lists its changes that are temporary or still in a rollout, newest first, above its last settled
+//! value. A *layer* is what one of them has made of the key.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,6 +29,7 @@ pub(super) fn find_needs<V: StateView>(
     request: &PublishRequest,
     entry: &mut WithheldChange,
 ) -> Result<(), V::Error> {
+    // Before cluster version 6, nothing is recorded in `corrects`, and an urgent request needs nothing.
     let tells_fixes_apart = context.has(Feature::LastingFailures);
     if withheld.changes().is_empty() || (request.is_urgent() && !tells_fixes_apart) {
         return Ok(());
@@ -37,7 +41,8 @@ pub(super) fn find_needs<V: StateView>(
             continue;
         };
         if change.is_unchanged {
-            // An urgent request writes the withheld values that it lists, unless it lists every key of a `ConfigSet`.
+            // The request needs the newest permanent change of a key that it lists. An urgent request does not wait for
+            // it: it writes the withheld values that it lists itself, unless it lists every key of a `ConfigSet`.
             let listed = stack
                 .unsettled
                 .iter()
@@ -49,6 +54,8 @@ pub(super) fn find_needs<V: StateView>(
         }
 
         for (earlier, share) in history.carried_shares(&request.namespace, change.key, &stack, change.value)? {
+            // `share` says how many of the earlier change's edits the new value keeps. If that change had failed before
+            // the request was approved, the reviewers were warned, so the request need not wait for it.
             if share != Carried::Nothing && !earlier.failed_before_approval_of(request) {
                 entry.needs.insert((change.key.clone(), earlier.change.index));
             }
@@ -89,6 +96,8 @@ pub(super) fn find_need_of_write<V: StateView>(
     let Some(oldest) = served.next() else { return Ok(None) };
     let newest = served.next_back().unwrap_or(oldest);
     let base = |change: &WithheldChange| change.bases.get(key).copied().unwrap_or(0);
+    // Treat the served changes as one, from the value before the oldest to the value of the newest. A change wrote the
+    // version after its base.
     let stack = Stack {
         unsettled: vec![(
             history.at(namespace, key, base(&newest.change) + 1)?,

@@ -4,6 +4,9 @@
 //! `Publish::from_rows` describes the change once, and `enter` is then called for each ledger above, at and below its
 //! namespace. A descendant that has its own value of a key is *shielded* from the change, unless that value can still
 //! go away, as a temporary one does. An *applied* deploy is one that the pods of its `ConfigMap` have already.
+//!
+//! The *governor* is the rollout that decides for HTTP readers where the change is published: that namespace's own, or
+//! the nearest one that it inherits from. To *accept* a change is to make it part of the last good values.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -119,6 +122,8 @@ impl<'a> Publish<'a> {
         {
             self.unshielded_keys.insert(key.clone());
         }
+        // `versions` has what readers get without the change, which is 0 if the key had no value. `bases` has the
+        // previous version even if that was a deletion.
         self.change.versions.insert(key.clone(), previous.map_or(0, |_| base));
         self.change.bases.insert(key.clone(), base);
         Ok(())
@@ -142,10 +147,12 @@ impl<'a> Publish<'a> {
         rollout: &mut Rollout,
     ) -> ApplyResult<(), V> {
         let index = self.change.index;
+        // The rollout has been removed, or the command has changed neither a value nor a `final` flag.
         if rollout.enabled_at.is_none() || self.change.keys().next().is_none() {
             return Ok(());
         }
 
+        // An activation never waits. If it is invalid beside the changes that readers have, those return to the queue.
         if self.change.is_activation() && self.conflicts_in(&owner.path) {
             rollout.step_back(index);
         }
@@ -177,6 +184,8 @@ impl<'a> Publish<'a> {
             return Ok(());
         }
 
+        // The pods of an applied deploy's `ConfigMap` have it already, so stages could protect only other readers. A
+        // descendant's rollout treats it like any other change.
         if let Some(deploy) = self
             .deploy
             .filter(|deploy| deploy.is_applied && !owner.path.is_below(&change.namespace))
@@ -193,9 +202,11 @@ impl<'a> Publish<'a> {
 
         // Making a temporary value permanent, or extending it, changes nothing for the readers that have it.
         if let Some(repeated) = self.repeated_change() {
+            // The ledger no longer lists a temporary change that it has accepted.
             let Some(entry) = rollout.entries().find(|entry| entry.index == repeated) else {
                 return accept_at_once(context, history, rollout, &change);
             };
+            // An urgent change does not join an ordinary one, but is queued below so that it can go ahead.
             if (entry.is_running() || entry.is_paused()) && (entry.is_urgent || !change.is_urgent) {
                 change.state = entry.state.clone();
                 change.kept_by = entry.kept_by.clone().filter(|_| change.is_activation());
@@ -205,6 +216,8 @@ impl<'a> Publish<'a> {
             }
         }
 
+        // A stage that tests only applied deploys starts again together with this deploy, which would otherwise wait
+        // for it.
         if self.deploy.is_some() && change.namespace == owner.path {
             rollout.requeue_applied_deploys(index);
         }
@@ -241,6 +254,8 @@ impl<'a> Publish<'a> {
         }
 
         let lineage = context.lineage(&owner.path)?;
+        // The change cannot reach these readers if the rollout covers only the namespace's own keys, or if
+        // `inherit: false` lies between the two namespaces.
         if !owner.rolls_out_inherited(rollout.scope)
             || inheritance_chain(iter_lineage(&lineage)).all(|provider| provider.path != *source)
         {
@@ -258,6 +273,8 @@ impl<'a> Publish<'a> {
                 if context.live_head(&nearer.path, key)?.is_none() {
                     continue;
                 }
+                // The stack has every state that the override can have for a reader. It shields only if all of them
+                // have a value.
                 let stack = history.stack(&nearer.path, key, &withheld);
                 match stack.map_err(ApplyError::Storage)?.filter(Stack::may_lack_value) {
                     None => is_shielded = true,

@@ -44,6 +44,9 @@ pub(super) fn follow_settings<V: StateView>(
 
 /// Decides which settings the ledger runs. Projections and the watch need an operator, and those from before cluster
 /// version 5 stay with it until it has finished their running changes and hands them over.
+///
+/// Returns `None` if the namespace needs no ledger. Normally that is the scope that its settings ask for. It is limited
+/// to HTTP readers if no `ConfigNamespace` object manages the namespace, or until the operator's handover.
 fn wanted_scope<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,
@@ -51,6 +54,7 @@ fn wanted_scope<V: StateView>(
     let scope_of = |found: &ConfigNamespace| found.rollout_or_watch().map(|rollout| rollout.scope);
     let safeguards = namespace.settings.safeguards();
     let full = safeguards.scope();
+    // A ledger that covers more than HTTP readers has had its handover, so it follows the settings directly.
     if full == scope_of(namespace) || scope_of(namespace).is_some_and(|scope| scope != RolloutScope::Readers) {
         return Ok(full);
     }
@@ -68,6 +72,7 @@ pub(in crate::apply) fn with_scope<V: StateView>(
     namespace: &ConfigNamespace,
     scope: Option<RolloutScope>,
 ) -> ApplyResult<Rollout, V> {
+    // This refuses to narrow or remove a rollout while that would release a failed change.
     check_rollout_can_go(context, namespace, scope)?;
     let mut rollout = match (scope, namespace.active_rollout()) {
         (Some(scope), Some(rollout)) => Rollout {
@@ -75,6 +80,7 @@ pub(in crate::apply) fn with_scope<V: StateView>(
             ..rollout.clone()
         },
         (Some(scope), None) => {
+            // `covered` has the changes whose keys later ones have overwritten, and which return if those are undone.
             let earlier = namespace.rollout.iter().flat_map(|earlier| &earlier.covered);
             let new = Rollout {
                 enabled_at: Some(context.position.index),
@@ -118,6 +124,8 @@ fn with_withheld_above<V: StateView>(
         .as_ref()
         .is_some_and(|attempt| attempt.selects_namespace(path));
     let mut governing = governing.clone();
+    // These readers already have the paused changes, and the running ones if a stage has selected their namespace.
+    // Accept those in a copy of the ancestor's ledger, which leaves only what is withheld from them.
     let served = governing.indexes(|change| change.is_paused() || (is_selected && change.is_running()));
     governing.accept(&served, index);
     for change in governing.entries() {

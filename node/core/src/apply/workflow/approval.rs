@@ -1,5 +1,9 @@
 //! Advances a request that has gained approvals, from a reviewer or from pull requests. With enough of them it is
 //! published, unless it waits for a publisher, a schedule or a freeze.
+//!
+//! A request is *held* if it has its approvals and only a schedule, a freeze or a check of the forge's teams delays it.
+//! The leader then publishes it later. The *effect* is how it changes the values of its namespace and of those that
+//! inherit from it.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
@@ -54,12 +58,17 @@ pub(crate) fn advance_request<V: StateView>(
         verdict,
         effect,
     } = approved;
+    // A standby change stays approved until someone activates it.
     let is_ready = tally.approvals.are_enough() && !tally.waits_for_publisher && !request.is_standby();
     let identity = &context.cluster()?.identity;
     let hold = context.find_hold(|now| request.current_hold(lineage, identity, now));
+    // Approvals by members of a forge's teams publish a request only in the log entry that has read those teams, where
+    // the age is 0. At any other time, it waits for the next reading.
     let awaits_teams = age_of_reading(context, &request, lineage)?.is_some_and(|age| age > 0);
+    // `hold` covers the schedule and the freezes at or above the namespace. `is_frozen` covers protected descendants.
     request.is_held = is_ready && (hold.is_some() || awaits_teams || is_frozen(context, &request, effect)?);
     if request.state == RequestState::Approved && request.is_standby() {
+        // Audit each rule for machines that an urgent standby change has bypassed.
         record_passed_rules(&mut journal, &request, lineage, &context.cluster()?.identity);
         replace_namesakes(context, &mut journal, &request, lineage)?;
     }

@@ -31,6 +31,8 @@ pub(super) fn is_outdated<V: StateView>(
     change: &RequestedChange<'_>,
     last: u64,
 ) -> ApplyResult<bool, V> {
+    // From cluster version 5 on, temporary and undone changes never outdate a request. Otherwise each later version is
+    // checked, since a scheduled request may follow even a permanent one.
     if context.has(Feature::UnsettledChanges) {
         let changed = history.changed_since(&request.namespace, change.key, change.base_version);
         if !matches!(changed.map_err(ApplyError::Storage)?, Changed::Permanently(_)) {
@@ -107,6 +109,7 @@ fn composes_with_later_versions<V: StateView>(
     for number in change.base_version + 1..=last {
         let version = context.view.version(&request.namespace, change.key, number);
         let version = version.map_err(ApplyError::Storage)?;
+        // A direct write never composes, nor does a version that retention has dropped.
         let Some((id, expiry)) = version.and_then(|it| Some((it.request_id?, it.expiry))) else {
             return Ok(false);
         };
@@ -166,14 +169,17 @@ pub(super) fn find_changed_base<'r, V: StateView>(
     let (namespace, lineage) = (&standby.namespace, context.lineage(&standby.namespace)?);
     let mut history = History::new(context.view);
     let withheld = Withheld::by(lineage.iter().rev());
+    // For each key, this has the digest of the permanent value that the reviewers saw, or `None` if there was none.
     let bases = standby.temporary.iter().flat_map(|state| &state.bases);
     for (change, base) in standby.changes().zip(bases) {
         check_key_is_not_namespace(context, namespace, change.key)?;
+        // These are all the values that readers can have for the key, now or once an unsettled change has ended.
         let layers = history
             .layers(namespace, change.key, &withheld)
             .map_err(ApplyError::Storage)?;
         let is_reviewed = |layer: &Layer| layer.temporary.is_none() && layer.digest == *base;
-        // An object or file repeats the rest of the inherited one, and would bring its old content back.
+        // A standby change that overrides an inherited object or file usually copies the rest of its content. If the
+        // inherited one has changed since, activating it would bring the old content back.
         let repeats_inherited = base.is_none() && change.value.is_some_and(|value| spring_may_merge(change.key, value));
         if !layers.iter().any(is_reviewed)
             || (repeats_inherited

@@ -1,5 +1,9 @@
 //! Prepares the review of a machine that an approver rule asks, and records that a request went ahead without one.
 //! `reviewers::machines` decides what counts.
+//!
+//! An approver rule can ask for machines, such as the ServiceAccount of a CI check. As with people, a machine cannot
+//! approve a request to which it has contributed. Nor can an API key that a contributor issued. A *namesake* is a name
+//! that differs only in spelling, and counts as the same reviewer from cluster version 9 on.
 
 use std::collections::BTreeSet;
 
@@ -45,6 +49,7 @@ impl MachineReview {
         let request = request
             .with_current_rules(context.view, lineage)
             .map_err(ApplyError::Storage)?;
+        // `caller.actor` has its aliases resolved, so restore the name with which the machine logged in.
         let login = Actor {
             principal: caller.login.clone(),
             ..caller.actor.clone()
@@ -54,6 +59,8 @@ impl MachineReview {
             return Ok(None);
         }
 
+        // Approvals are counted again later, when only this step is known. So it keeps the groups that give the machine
+        // its role, mark it as a machine, or make it a subject of a rule.
         let mut groups = granting_groups(&caller.actor, Action::ReadPublished, lineage);
         groups.extend(login.groups.iter().filter(|group| is_spiffe_subject(group)).cloned());
         for required in rules {
@@ -78,6 +85,7 @@ impl MachineReview {
             && identity
                 .find_namesake(&caller.login, earlier.map(|it| &it.actor))
                 .is_some();
+        // A duplicate succeeds without any change, so an approval with a conflict must not count as one.
         let is_duplicate = conflict.is_none() && (is_respelt || !adds_approver(&request, lineage, identity, &approval));
 
         Ok(Some(Self {
@@ -88,6 +96,7 @@ impl MachineReview {
     }
 }
 
+/// Returns the rejection if the machine, or whoever issued its API key, has contributed to `request`.
 fn find_conflict(
     request: &PublishRequest,
     identity: &Identity,

@@ -22,6 +22,10 @@ use crate::unsettled::{Changed, History};
 const MAX_CONTRIBUTORS: usize = 128;
 
 /// Links `request` to its previous revision, and returns that one if it must be stored again with [`replace`].
+///
+/// `amends` names an earlier request that this one replaces, even if it is open. `resubmits` names a closed one or, for
+/// a Kubernetes object, the last edit of its `ConfigSet`. The link is stored in `resubmits` either way. `request` is
+/// already final if it changes nothing.
 pub(super) fn link<V: StateView>(
     context: &Context<'_, V>,
     caller: &Caller,
@@ -56,9 +60,11 @@ pub(super) fn link<V: StateView>(
         let detail = format!("its revisions would have over {MAX_CONTRIBUTORS} contributors; submit a new request");
         Err(invalid_field("amends", detail))?;
     }
+    // A request can be resubmitted several times, and keeps the link to its first successor.
     Ok(Some(earlier).filter(|it| it.revised_by.is_none()))
 }
 
+/// Checks that `caller` may replace `earlier`, whatever the new content is.
 fn check_amendable<V: StateView>(
     context: &Context<'_, V>,
     caller: &Caller,
@@ -82,6 +88,10 @@ fn check_amendable<V: StateView>(
     Err(invalid_field("amends", detail))?
 }
 
+/// Checks that the content of `request` is a revision of `earlier`.
+///
+/// The amendment is based on the current versions. If a key has changed since `earlier` was submitted, the amendment
+/// would silently overwrite that change, so its author must acknowledge it with `expectedVersion`.
 fn check_amendment<V: StateView>(
     context: &Context<'_, V>,
     earlier: &PublishRequest,

@@ -5,6 +5,11 @@
 //! temporary change. `check_undo_available` checks the window and the request's own keys. `check_undo_effect` checks
 //! that the undo does no more to inheriting namespaces than was approved. A change is *unsettled* while it is
 //! temporary, or a rollout has not finished with it.
+//!
+//! The *effect* is how the undo changes the values of its namespace and of those that inherit from it. A descendant is
+//! *protected* if it has `workflow.protectInherited`, so that its own rules apply to the values that it inherits. A
+//! key's *base* is its version before the request. `awaits_expiry` is true for a temporary request that has not ended
+//! yet.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -203,6 +208,10 @@ pub(crate) fn check_unchanged_since<V: StateView>(
 
 /// Returns the effect of undoing `request`. Rejects an effect that its reviewers did not approve, because other
 /// namespaces have changed since.
+///
+/// No undo may reveal an unapproved inherited value, or let a final key override a descendant's value. The undo of a
+/// permanent request must also meet today's approval counts and approver rules, and the `maxUndoWindow` of each
+/// protected descendant. Returns `None` before cluster version 3.
 pub(crate) fn check_undo_effect<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -217,7 +226,8 @@ pub(crate) fn check_undo_effect<V: StateView>(
     };
     let reject = |cause: StoredText| Err(revert_instead(&cause));
 
-    // Where the undo deletes a key, the value that is inherited instead must be an approved one.
+    // Where the undo deletes a key, the value that is inherited instead must be an approved one. `has_layers` is true
+    // if the request was published at cluster version 5 or later, where the rules consider unsettled changes.
     let has_layers = request
         .published_index()
         .is_some_and(|index| context.cluster().is_ok_and(|cluster| cluster.has_layers_at(index)));
@@ -233,7 +243,8 @@ pub(crate) fn check_undo_effect<V: StateView>(
         }
     }
 
-    // While the deletion of a final key is unsettled, no descendant can add an override of it.
+    // Restoring a final key must not override a value that a descendant has added meanwhile. While the key's deletion
+    // is unsettled, no descendant can add one, so the check is skipped.
     let is_withheld = lineage
         .iter()
         .filter_map(|namespace| namespace.active_rollout())
@@ -246,6 +257,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
         // The temporary values were approved only until their expiry, so no newer rule may keep them from ending.
         return Ok(Some(effect));
     }
+    // Refuse to restore a nested key into a Consul folder that another namespace has taken over since.
     if let Some((index, time)) = request.published_index().zip(request.published_at()) {
         let restored = edit.new_values().map(|(key, _)| key);
         check_restored_keys(context, &request.namespace, restored, index, time)?;
@@ -310,6 +322,8 @@ fn is_inherited_value_approved<V: StateView>(
         if !history.is_sure_to_have_value(&request.namespace, key, withheld)? {
             return Ok((true, None));
         }
+        // Otherwise the override has kept the ancestors' changes from meeting those rules. So the inherited value must
+        // be the one that the request replaced, and no change of it since may be unsettled.
         let inheritable = history.inheritable(ancestors, key, withheld)?;
         let later = inheritable
             .unsettled
@@ -370,6 +384,7 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     } else {
         Principal::operator
     });
+    // A retry by the same principal succeeds. Anyone else is told below who has undone the request.
     if request.undone.as_ref().is_some_and(|undone| undone.by == principal) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(undo.request))));
     }
@@ -380,10 +395,13 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     let effect = check_undo_effect(context, &with_window, lineage, caller, undo.verdict)?;
     let effect = effect.as_ref();
 
+    // A temporary request skips the keys that later changes have overwritten, so `changes` can be empty.
     let changes = request.undoable_changes(context.view).map_err(ApplyError::Storage)?;
+    // An exact restore may ignore most schema violations, since it only brings back the earlier state.
     let is_exact = is_exact_restore(context, request, lineage, effect)?;
     let kind = WriteKind::UndoRequest { request, is_exact };
     let write = Write::new(kind, &request.namespace, lineage, undo.verdict);
+    // The restored values are not loaded until `Stage::End`, so these `None`s do not mean deletions.
     let keys: Vec<_> = changes.iter().map(|change| (change.key, None)).collect();
     write.check(context, Stage::Start, &keys)?;
     write.check(context, Stage::Values, &keys)?;

@@ -1,5 +1,13 @@
 //! Rolls a key back by publishing an earlier value as a new version. The rollback is instant if the namespace allows
 //! that, and opens a publish request otherwise.
+//!
+//! An *instant* rollback is made by one publisher, without review. The workflow must allow it, no approver rule may
+//! name the key, the version must not be temporary, and its effect on inheriting namespaces must not need a review.
+//! `Write::check` applies the rules that all writes share, such as freezes and schemas, in stages as more becomes
+//! known.
+//!
+//! Unless `workflow.channels` is set, an instant rollback may always use HTTP. A request may only if no
+//! `ConfigNamespace` object manages the namespace.
 
 use std::collections::BTreeSet;
 
@@ -30,6 +38,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
 
     let verdict = command.verdict.as_ref();
     let write = Write::new(WriteKind::Rollback(&caller), &command.namespace, &lineage, verdict);
+    // The value is not loaded yet, so this `None` does not mean a deletion.
     write.check(context, Stage::Start, &[(&command.key, None)])?;
 
     let mut is_instant = instant_rollback::is_enabled_for(&command.key, &lineage);

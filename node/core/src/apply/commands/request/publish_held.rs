@@ -4,6 +4,11 @@
 //!
 //! A request that lacks approvals returns to review, even before it is due. One that fails another check is superseded:
 //! left open, it would be published at an arbitrary later time, as soon as it passed again.
+//!
+//! A *hold* is the schedule or freeze that delays a request, and `is_held` marks a request that waits for nothing else.
+//! A request that needs no review usually has that mark too, and is published here. Only the leader proposes this
+//! command. It attaches its schema validation as `verdict`, or a `refusal` if it could not validate the request. The
+//! *effect* is how the request changes the values of its namespace and of those that inherit from it.
 
 mod temporary;
 
@@ -73,6 +78,8 @@ pub(super) fn end_hold<V: StateView>(
     }
 }
 
+/// Publishes a request whose own namespace no longer holds it, unless a protected descendant is frozen. `end_hold`
+/// supersedes the request if this rejects it.
 fn publish_if_due<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
@@ -94,10 +101,13 @@ fn publish_if_due<V: StateView>(
         return Ok(journal.finish(Outcome::Request(Box::new(request))));
     }
 
+    // The workflow may have changed to manual publishing meanwhile. That binds only requests for values, which have a
+    // spec, and no instant rollback.
     let is_manual = request.spec().is_some()
         && !request.is_instant_rollback()
         && effective_workflow(iter_lineage(lineage)).waits_for_publisher();
     let mode_change = is_manual.then(stored_text::publishing_became_manual);
+    // The command's comment is the leader's `refusal`.
     if let Some(cause) = mode_change.or_else(|| StoredText::comment_of(command)) {
         return supersede_held(context, request, lineage, &cause);
     }

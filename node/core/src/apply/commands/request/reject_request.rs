@@ -1,4 +1,9 @@
 //! Rejects a request. One rejection is final, even from a reviewer who approved earlier.
+//!
+//! If the namespace accepts pull requests as approvals, a rejection also keeps those that are already merged from
+//! approving the same values again. From cluster version 4 on, only the rejected values are recorded. Before that, or
+//! if they do not fit, all pull requests merged so far stop counting. `expire_pull_requests` returns `None` if the
+//! namespace does not use pull requests.
 
 use std::collections::BTreeMap;
 

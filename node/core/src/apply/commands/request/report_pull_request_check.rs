@@ -47,6 +47,7 @@ pub(crate) fn apply<V: StateView>(
     let refuses_namesakes = context.has(Feature::Namesakes);
     let check = match attribute(&stored, &lineage, identity, command.writers.as_ref(), refuses_namesakes) {
         Some(known) => {
+            // This is advice on how to get the change approved, given that its known authors cannot approve it.
             let way_out = describe_way_out(identity, &known.forge, &known.contributors);
             let way_out = way_out.filter(|_| !known.contributors.contains(&stored.requested_by));
             let message = way_out.map_or_else(
@@ -63,11 +64,14 @@ pub(crate) fn apply<V: StateView>(
     };
 
     let check = keep_extra_approval_after_undo(context, &stored, check)?;
+    // Evidence stays for as long as `workflow.pullRequests` and its forge are unchanged, even if the forge is down now.
     if current_evidence(&stored, &lineage, identity).is_some() || stored.pull_request_check.as_deref() == Some(&check) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
     }
 
     let mut request = stored.clone();
+    // `is_by_content` is true for evidence from cluster version 4 on, whose authors `attribute` has kept in the
+    // fallback.
     if stored.evidence().is_some_and(|evidence| !evidence.is_by_content()) {
         // The evidence no longer counts, but the authors that it names still wrote the change.
         request.contributors.extend(resolved_contributors(&stored, identity));
@@ -112,6 +116,9 @@ fn keep_extra_approval_after_undo<V: StateView>(
 }
 
 /// Adds what the leader has `found` to what earlier checks knew. The caller sets the message.
+///
+/// Contributors only accumulate, so nobody becomes able to approve because a later check missed them. The `writers` are
+/// those of the latest check. Returns `None` if no contributor is known.
 fn attribute(
     request: &PublishRequest,
     lineage: &Lineage,
@@ -152,6 +159,7 @@ fn attribute(
         };
         let (contributors, writers) = reviews.evaluate_writers(found);
         let known = known.get_or_insert_with(|| empty(&forge.name, found.source));
+        // The earlier contributors may be accounts of the previous forge, so resolve them to people.
         if known.forge != forge.name {
             known.contributors = known
                 .mapped_contributors(identity)

@@ -6,6 +6,10 @@
 //! read about the forge's teams, and a *reading* is one such look at their members. *Leavers* have left a team since
 //! the last reading. The leader also sends this command for a request that is approved but not yet published, to notice
 //! a revert on the branch or a leaver.
+//!
+//! The *baseline* is what the request asks for and would replace, which is compared with the manifest in Git. The
+//! *source* is the digest of `workflow.pullRequests` and its forge, so evidence stops counting when those settings
+//! change.
 
 use std::sync::Arc;
 
@@ -46,6 +50,7 @@ pub(crate) fn apply<V: StateView>(
     check_digest_matches(stored.digest, command.digest)?;
 
     let mut lineage = context.existing_lineage(&stored.namespace)?;
+    // A namespace remembers the numeric IDs of its repository and teams, so that another one cannot take over the name.
     let pinned = pin_ids(context, &lineage, command)?;
     if stored.state == RequestState::Approved {
         return recheck_approved(context, stored, &lineage, command);
@@ -69,10 +74,12 @@ pub(crate) fn apply<V: StateView>(
     );
     let mut request = stored.clone();
     request.pull_request_check = Some(Box::new(PullRequestCheck::Verified(evidence.clone())));
+    // Since the submission, another request may have used these pull requests, or an undo may have overruled them.
     if let Some(reason) = overtaken_reason(context, &request)? {
         Err(not_covered(reason))?;
     }
     let tally = tally_and_set_state(context, &mut request, &lineage, effect)?;
+    // The comparison has used the stored time of the reading. The new time is put back below.
     if request == stored {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
     }
@@ -113,6 +120,8 @@ fn recheck_approved<V: StateView>(
     let has_same_source = request
         .evidence()
         .is_some_and(|evidence| evidence.source == command.source);
+    // There is nothing to check if the evidence is for other settings, or if approvals in Confman are enough without
+    // it.
     if !has_same_source || !rests_on_pull_requests(&request, lineage, &context.cluster()?.identity) {
         Err(Rejection::RequestNotPending { state: request.state })?;
     }
@@ -148,6 +157,8 @@ fn recheck_teams<V: StateView>(
     }
     let has_leavers = request.evidence() != Some(&evidence);
 
+    // `PublishHeld` does not publish a request that relies on members of teams. This does, right after reading the
+    // teams.
     if request.is_held && !has_leavers {
         let held = PublishHeld {
             request_id: request.id.clone(),
@@ -156,6 +167,8 @@ fn recheck_teams<V: StateView>(
         };
         return end_hold(context, request, lineage, &held);
     }
+    // Publishing by hand or activating needs a recent reading, but storing every one would rewrite the request each
+    // time.
     if age < RENEWAL_MS && !has_leavers {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
@@ -205,6 +218,8 @@ fn not_covered(detail: impl Into<String>) -> Rejection {
     Rejection::NotCoveredByPullRequests { detail: detail.into() }
 }
 
+/// Picks the pull requests that together make the request's change, and evaluates their reviews. Rejects the command if
+/// they leave a part of the change uncovered.
 fn build_evidence<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -221,6 +236,7 @@ fn build_evidence<V: StateView>(
     let baseline = load_baseline(context, request, lineage)?;
     let pulls = command.pull_requests.iter();
     let candidates: Vec<_> = pulls.map(|pull| (pull.merged_at, &pull.change)).collect();
+    // This maps the position of each needed pull request in `command.pull_requests` to the keys that it covers.
     let mut coverage = baseline.cover(&command.manifest, &candidates).map_err(not_covered)?;
     if !(1..=MAX_PULL_REQUESTS).contains(&coverage.len()) {
         let count = coverage.len();

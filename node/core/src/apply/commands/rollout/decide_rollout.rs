@@ -5,6 +5,10 @@
 //! failed changes instead. Changes are identified by the log index of their publish; `moving` explains positions and
 //! attempts. An *activation* is the use of a standby change, which keeps the readers that it has reached even if it
 //! fails.
+//!
+//! A *position* counts the stages from 0, and the bake follows the last one. An *attempt* is one pass of the running
+//! changes through them. The leader checks schemas first and attaches `command.batch`: the changes to start, or those
+//! that may keep running after an abort.
 
 use std::collections::BTreeSet;
 
@@ -73,6 +77,8 @@ fn find_named<'m, V: StateView>(
     if let Some(named) = moving.rollout.find(id) {
         return Ok(Some(named));
     }
+    // `find` misses a change whose keys all have a later temporary value. Such a change can still be aborted, since
+    // readers would get it when those values end.
     if command.decision == RolloutDecision::Abort
         && moving.context.has(Feature::HiddenChanges)
         && let Some(hidden) = moving.rollout.find_unfinished(id)
@@ -89,6 +95,8 @@ fn find_named<'m, V: StateView>(
     ))
 }
 
+/// Fails the change that `command` names. Without a name, it fails the running changes, or else the paused or queued
+/// ones.
 fn abort<V: StateView>(
     moving: &mut MovingRollout<'_, '_, V>,
     command: &DecideRollout,
@@ -122,6 +130,8 @@ fn abort<V: StateView>(
 
     let by = name_in_event(moving.context, caller.principal());
     moving.note_decided(&changes);
+    // `end_all` only notes the outcome for the audit log. `fail_some` takes the changes from their readers, and queues
+    // the other served changes again unless the leader has found them valid alone.
     moving.end_all(&changes, RolloutResult::Aborted, &stored_text::decided_by(&by));
     let cause = stored_text::aborted_by(&by).followed_by(reason);
     moving.fail_some(&changes, &cause, command.batch.as_ref())
@@ -159,6 +169,7 @@ fn choose_move<V: StateView>(
     };
 
     if let Some(change) = named.filter(|change| change.has_failed()) {
+        // Only an activation has `kept_by`: the attempt that records its stage, and the readers that keep it.
         if let Some(reached) = &change.kept_by {
             let position = moving.plan.position(reached.stage.as_deref()).unwrap_or(0);
             return Ok(Move::Resume {
@@ -229,6 +240,8 @@ fn check_retries_no_replaced_change(rollout: &Rollout, path: &NamespacePath) -> 
     Ok(())
 }
 
+/// Makes the move that `choose_move` picks, and returns its description. If that skips a soak and no other person has
+/// asked for it yet, it only records the request.
 fn promote<V: StateView>(
     moving: &mut MovingRollout<'_, '_, V>,
     command: &DecideRollout,
@@ -237,6 +250,7 @@ fn promote<V: StateView>(
 ) -> ApplyResult<StoredText, V> {
     let (context, bake) = (moving.context, moving.plan.stages.len());
     let chosen = choose_move(moving, command, is_retry)?;
+    // A full promotion jumps to the bake. From the bake, any promotion moves one further, which accepts the changes.
     let next = |position: usize| if is_full { bake.max(position + 1) } else { position + 1 };
     let (changes, skips_soak) = match &chosen {
         Move::Advance(position) => (

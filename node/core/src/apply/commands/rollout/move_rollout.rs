@@ -5,6 +5,20 @@
 //! changes, whereas `Blame` fails only those that it names. `Requeue` returns running changes to the queue without
 //! failing them, and `Retry` queues the failed ones again. `Report` and `AwaitPods` only store what the rollout waits
 //! for. `moving` explains the terms, and has the moves that reviewers can cause too.
+//!
+//! The rollout lists its unfinished changes, each identified by the log index of its publish. A change is queued,
+//! running, paused for an urgent one, or failed. An *attempt* is one pass of the running changes through the stages and
+//! the bake, and its *position* counts the stages from 0, with the bake last. `Start` begins an attempt, `Select`
+//! chooses its pods, and `Advance` enters the next position. After the bake, `Advance` or `Finish` *accepts* the
+//! changes, which makes them part of the last good values.
+//!
+//! The leader checks schemas before it proposes a step, and attaches the result as `command.batch`. For `Start`, those
+//! are the changes to start. For `Blame` and at the end of a bake, they are the changes that may keep running.
+//!
+//! Failing takes two calls. `end_all` only notes an outcome for the audit log and webhooks. `fail` then marks the
+//! changes as failed and takes them from their readers. The other changes that readers have either go on, or return to
+//! the queue through `step_back`. `fail_some` is `fail`, followed by `step_back` unless the leader has found the others
+//! valid.
 
 use std::collections::BTreeSet;
 
@@ -33,6 +47,8 @@ const MAX_NAMED_PODS: usize = 10;
 const MAX_POD_ADDRESSES: usize = 2;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollout) -> ApplyResult<StateUpdate, V> {
+    // These two steps concern rollouts that the operator has run by itself, so they need no stored rollout and ignore
+    // the revision. `Record` audits how one has ended, and `Adopt` has the nodes take them over.
     if let RolloutStep::Record(ended) = &command.step {
         return outcome::record(context, command, ended);
     }
@@ -40,17 +56,22 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         return adopt(context, &command.namespace, up_to);
     }
 
+    // `with_validated` matters only at the end of a bake. It decides whether a change that a temporary value hides
+    // returns to the queue, or is accepted with the others.
     let mut moving = MovingRollout::load(context, &command.namespace)?.with_validated(command.batch.as_ref());
     moving.check_revision(command.revision)?;
     let index = context.position.index;
+    // This error applies only to the steps that need an attempt, which unwrap it with `position?`.
     let position = moving.position().ok_or_else(|| refuse("no change is being rolled out"));
     let cause = StoredText::text_of(&command.step);
 
     let description = match &command.step {
+        // The leader attaches no batch if none can start. Only urgent changes and undos can start during an attempt.
         RolloutStep::Start if position.is_ok() && command.batch.is_none() => {
             Err(refuse("an earlier change is still being rolled out"))?
         }
         RolloutStep::Start => {
+            // The default choice is the operator's: queued changes that a stage can test, and no failed ones.
             let batch = moving.check_batch(command.batch.as_ref(), Choice::default())?;
             if !moving.rollout.can_start(&batch) {
                 Err(refuse("an earlier change is still being rolled out"))?;
@@ -120,6 +141,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             }
             return moving.finish(None);
         }
+        // Both have returned above.
         RolloutStep::Record(_) | RolloutStep::Adopt { .. } => return moving.finish(None),
     };
 
@@ -151,6 +173,7 @@ fn end_bake<V: StateView>(
         return Ok(description);
     }
     let description = moving.accept(&moving.rollout.running());
+    // `accept` has noted each change as succeeded, but the operator may know that no pod tested it.
     for (index, result) in results {
         moving.qualify_outcome(*index, *result);
     }
@@ -175,6 +198,8 @@ fn fail<V: StateView>(moving: &mut MovingRollout<'_, '_, V>, cause: &StoredText)
     }
 }
 
+/// Fails the named `changes`, whether they are running or not. `validated` has the changes that the leader found valid
+/// without them.
 fn blame<V: StateView>(
     moving: &mut MovingRollout<'_, '_, V>,
     changes: &BTreeSet<u64>,
@@ -192,6 +217,8 @@ fn blame<V: StateView>(
     moving.fail_some(&blamed, cause, validated)
 }
 
+/// Queues the failed changes again, for a later `Start`. Activations are left out, because only a reviewer can resume
+/// one.
 fn retry<V: StateView>(moving: &mut MovingRollout<'_, '_, V>) -> ApplyResult<StoredText, V> {
     let failed = moving
         .rollout
@@ -220,6 +247,8 @@ fn max_pods(stage: &ReaderStageRules) -> usize {
     }
 }
 
+/// Replaces the pods that get the running changes, and restarts the soak if they differ. It changes nothing once every
+/// reader gets them.
 fn select(rollout: &mut Rollout, pods: &[SelectedPod], limit: usize, index: u64) -> Result<StoredText, Rejection> {
     if pods.len() > limit {
         let detail = format!("{} given, the stages so far allow {limit}", pods.len());

@@ -149,6 +149,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     /// Returns the changes of `batch`, if they may still start.
+    ///
+    /// The leader has chosen and validated `batch`, and `choice` says which changes are eligible. If some could start
+    /// but `batch` is missing or stale, this returns `VerdictOutdated`, so that the leader validates again.
     pub(super) fn check_batch(&self, batch: Option<&Batch>, choice: Choice<'_>) -> Result<BTreeSet<u64>, Rejection> {
         let candidates = self.rollout.batches_for(iter_lineage(&self.lineage), choice);
         let Some(startable) = candidates.into_iter().max_by_key(BTreeSet::len) else {
@@ -171,6 +174,8 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             if let Some((path, entry)) = waits_for_ancestor(iter_lineage(&self.lineage), &change.namespace, range) {
                 let is_replacement =
                     |later: &&WithheldChange| later.index > change.index && later.shares_key_with(change);
+                // The ancestor's entry has no keys left if later changes have overwritten them all. Then the change
+                // that replaced it is the one to name.
                 if entry.keys().next().is_none()
                     && let Some(replacement) = self.rollout.changes.iter().rfind(is_replacement)
                 {
@@ -215,6 +220,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     /// Starts `batch` at the stage at `position`.
     pub(super) fn start(&mut self, batch: &BTreeSet<u64>, position: usize) -> StoredText {
+        // Undos need no stages: they reach everyone at once.
         if self.rollout.has_only_undos(batch) {
             return self.accept(batch);
         }
@@ -283,6 +289,8 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     /// Notes the outcome of the changes at `indexes` for the audit log and the webhooks.
+    ///
+    /// It changes no state in the ledger, and ignores an index that the ledger no longer lists.
     pub(super) fn end_all(&mut self, indexes: &BTreeSet<u64>, result: RolloutResult, detail: &StoredText) {
         for change in &self.entries_at(indexes) {
             self.end(change, result, detail);
@@ -310,9 +318,12 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     /// Withholds `changes` from every reader, including those of descendants that are rolling them out or have them.
     /// An activation stays with the readers that it has reached.
+    ///
+    /// They stay in the ledger as failed. The caller notes their outcome with `end_all` first.
     pub(super) fn fail(&mut self, changes: &BTreeSet<u64>, cause: &StoredText) -> ApplyResult<StoredText, V> {
         let index = self.context.position.index;
         self.failed = self.entries_at(changes);
+        // An urgent change does not wait for the changes whose values it repeats, so it must fail with them.
         let repeats = self.rollout.urgent_repeats(changes);
         let repeat_cause = stored_text::carries_failed_values(&self.describe(changes));
         self.end_all(&repeats, RolloutResult::Failed, &repeat_cause);
@@ -327,6 +338,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
                 change.versions.clone_from(&change.bases);
             }
         }
+        // Only a rollout for HTTP readers decides what descendants get.
         let stops_descendants = self.rollout.scope.has_readers();
         let failing: Vec<_> = listed
             .iter()
@@ -343,6 +355,8 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             let is_inherited = |change: &&&WithheldChange| {
                 descendant.path == change.namespace || (inherits && descendant.path.is_below(&change.namespace))
             };
+            // `give_up` queues the change in the descendant rather than failing it, so that one retry here releases it
+            // everywhere.
             for change in failing.iter().filter(is_inherited) {
                 rollout
                     .give_up(&mut history, change, index)
@@ -374,6 +388,8 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let served = self.rollout.served();
         let description = self.fail(changes, cause)?;
         let remaining = self.rollout.served();
+        // `served` lists the changes that some readers have. If only a part of them remains, that combination of values
+        // is new and may violate a schema. Unless the leader has found it valid, the rest returns to the queue.
         let is_new_view = !remaining.is_empty() && remaining != served;
         if is_new_view && !remaining.is_subset(&validated.ok_or(Rejection::VerdictOutdated)?.changes) {
             self.rollout.step_back(self.context.position.index);
@@ -416,6 +432,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     /// Stores the rollout. Its audit `event` also wakes the readers that wait for a change.
     pub(super) fn finish(mut self, event: Option<(AuditEventBuilder, StoredText)>) -> ApplyResult<StateUpdate, V> {
+        // Every move ends here, so none can accept a deploy that would make a temporary value permanent.
         check_delivers_no_trial(self.context, self.delivered.iter())?;
         self.end_hidden_changes().map_err(ApplyError::Storage)?;
         let outcome = Outcome::RolloutMoved {
@@ -449,6 +466,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             }
         }
 
+        // The ledger lists a failure only for a while, so each key's own entry records it too.
         if self.context.has(Feature::LastingFailures) {
             let mut records = FailureRecords::new(self.context);
             for change in &self.failed {

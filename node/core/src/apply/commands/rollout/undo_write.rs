@@ -1,4 +1,8 @@
 //! Undoes a direct write whose rollout or watch failed, in a namespace with `workflow.autoUndo`.
+//!
+//! The operator names the write by one key and the version that it wrote. A deploy is a direct write of several keys,
+//! which are undone together. The undo writes new versions: undoing version 4 publishes the value of version 3 as
+//! version 5. A key's *base* is its version before the write.
 
 use std::collections::BTreeSet;
 
@@ -36,6 +40,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     // A repeated command is a no-op. Either the last version is an undo that went back to before this write, or the
     // write was undone while a temporary value hid it, which only the key's `outcomes` record.
     let last = load_retained_version(context, namespace, key, context.last_version(namespace, key)?)?;
+    // If `last` is an undo, it has taken back the versions from this one on. Before cluster version 5, `restores` is
+    // unset, and an undo takes back exactly one version.
     let first_undone = last.restores.map_or(last.number - 1, |restored| restored + 1);
     let entry = context.non_plain_entry(namespace, key)?;
     let is_undone_beneath = entry.is_some_and(|entry| entry.outcomes.undone_by(command.version).is_some());
@@ -63,15 +69,18 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
         )))?;
     }
 
+    // A write that its rollout has not finished with, or has accepted untested, can be undone for longer.
     if allows_late_undo(context, &lineage, written.position.index)? {
         window = workflow.effective_max_undo_window();
     }
+    // If root admins have set the log's time back since the write, the window ends no later than that reset.
     let resets = &context.cluster()?.time_resets;
     let end = resets.corrected(written.position.index, window.end_from(written.published_at));
     if context.time >= end {
         Err(undo_unavailable(format!("its undo window ended at {end}")))?;
     }
 
+    // An applied deploy had reached the pods of its `ConfigMap` before it was published, without a canary.
     let deploy = DeployRecord::of_version(context.view, &written).map_err(ApplyError::Storage)?;
     if let Some(deploy) = deploy
         && deploy.is_applied(context.view).map_err(ApplyError::Storage)?
@@ -101,6 +110,8 @@ pub(super) fn take_back<V: StateView>(
         check_unchanged_since(context, &mut history, namespace, key, base + 1)?;
         check_restores_no_secret(context, namespace, key, *base, verdict)?;
     }
+    // If a later temporary value covers a key, `value` is what the key returns to afterwards, and `written` is that
+    // temporary value, which the undo publishes again.
     let restorations = plan_restorations(context, namespace, bases.iter().map(|(key, base)| (key, *base)))?;
     let keys: Vec<_> = bases.keys().zip(restorations.iter().map(Restoration::value)).collect();
 
@@ -136,7 +147,8 @@ pub(super) fn take_back<V: StateView>(
         journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
     }
     journal.index_for_descendants(effect.as_ref());
-    // The mark makes the deploy count as failed. One that has passed a test stays delivered, even after its undo.
+    // `undone_row` makes the deploy count as failed. A deploy that a rollout has tested and accepted gets no such row,
+    // and still counts as delivered after its undo.
     if let Some(deploy) = DeployRecord::of_version(context.view, written).map_err(ApplyError::Storage)?
         && (deploy.progress(context.view).map_err(ApplyError::Storage)? != DeployProgress::Delivered
             || was_untested(context.view, namespace, deploy.index).map_err(ApplyError::Storage)?)

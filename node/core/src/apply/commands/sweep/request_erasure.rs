@@ -1,4 +1,9 @@
 //! Resolves what an admin wants erased to digests and places, and opens the request for a second admin.
+//!
+//! An erasure removes a value or text, such as a leaked password, from stored history. The request keeps only digests,
+//! by which a later sweep also finds the copies. A *place* is a target that means one part of one stored row, without
+//! its copies. The *scope* is the namespace whose admin asks, and limits which rows can be named. An erased text is
+//! replaced with a *marker*, such as `[erased by pr-12]`.
 
 use std::collections::BTreeMap;
 
@@ -66,6 +71,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
         );
         Err(invalid_field("targets", detail))?;
     }
+    // This refuses a value that is still in use at its key.
     check_erasable(context, &erasure)?;
 
     if context.is_dry_run {
@@ -95,6 +101,8 @@ fn without_empty_places<V: StateView>(
     Ok(remaining)
 }
 
+/// Collects the digests of the targets in `erasure`. Each `add_*` method returns whether it has found anything to
+/// erase.
 struct Resolver<'c, 'v, V: StateView> {
     context: &'c Context<'v, V>,
     scope: &'c NamespacePath,
@@ -116,6 +124,7 @@ impl<V: StateView> Resolver<'_, '_, V> {
             }
             ErasureTarget::Reason { request_id } => {
                 let request = self.load_request(request_id)?;
+                // The nodes write the reason of any other governance request, as a summary of its change.
                 let is_written = request.spec().is_some() || request.is_admin_recovery();
                 self.add_text(request.reason().filter(|_| is_written), Some(request_id))?
             }
@@ -207,12 +216,14 @@ impl<V: StateView> Resolver<'_, '_, V> {
                 None => is_found |= !text.is_empty() && self.add_text(Some(&text), None)?,
             }
         }
+        // A description that is still in use is an error only if the event has nothing else to erase.
         match obstacle.filter(|_| !is_found) {
             Some(detail) => Err(Rejection::ValueInUse { detail }.into()),
             None => Ok(is_found),
         }
     }
 
+    /// Adds the text of a comment or an audit event, if the row is within the scope.
     fn add_row(&mut self, id: &RowId) -> ApplyResult<bool, V> {
         let view = self.context.view;
         let Some(mut row) = Row::load(view, id).map_err(ApplyError::Storage)? else {

@@ -1,4 +1,8 @@
 //! Applies a sweep to the rows that the leader has found. It leaves alone any that the sweep would no longer change.
+//!
+//! A *sweep* is a pass over the stored rows for an erasure, a re-encryption or retention. The leader scans for rows and
+//! proposes them in batches, so a row may have changed since. For a re-encryption, each row comes with its *envelopes*:
+//! its values, which the leader has encrypted anew. Each method of `Sweeper` returns whether it has changed the row.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
@@ -15,6 +19,7 @@ use crate::sweep::{Row, Sweep, Usage, expire};
 use crate::value::ConfigValue;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SweepRows) -> ApplyResult<StateUpdate, V> {
+    // An erasure or re-encryption that is not pending was never started, or has finished. Retention needs no start.
     if command.sweep != Sweep::Retention && !context.cluster()?.sweeps.pending.contains(&command.sweep) {
         return Ok(StateUpdate::unchanged(Outcome::Swept { rows: 0 }));
     }
@@ -65,6 +70,8 @@ impl<V: StateView> Sweeper<'_, '_, V> {
         let Some(erasure) = request.erasure() else {
             return Ok(false);
         };
+        // An erased audit event no longer matches its hash. Its marker names the next event, which is recorded below
+        // with both hashes, so that the chain can still be verified.
         let marker = if let Row::Event(_) = row {
             stored_text::erased_in(&self.journal.next_event_id())
         } else {
@@ -77,6 +84,7 @@ impl<V: StateView> Sweeper<'_, '_, V> {
             return Ok(false);
         }
         let nodes = Principal::nodes();
+        // A draft is deleted rather than rewritten.
         if let Row::Draft(draft) = row {
             let event = AuditEventBuilder::new(AuditAction::DraftDeleted, &nodes, &draft.namespace).key(&draft.key);
             let change = AuditChange::from_digests(Some(draft.digest()), None);
@@ -106,6 +114,7 @@ impl<V: StateView> Sweeper<'_, '_, V> {
         }
         let mut is_changed = false;
         for (key, value) in row.values_mut() {
+            // The digest identifies the plain value, so a draft that was rewritten since the scan is not overwritten.
             let replaces = |new: &ConfigValue| {
                 let is_same = new.digest() == value.digest() && new.value_type() == value.value_type();
                 is_same && new.is_encrypted() && !new.is_erased() && new != value
