@@ -52,20 +52,28 @@ pub fn raft_config(cluster_name: &str, keep_entries: u64, timing: RaftTiming) ->
     let config = Config {
         cluster_name: cluster_name.to_owned(),
         heartbeat_interval: heartbeat,
+        // A follower that has acknowledged a message this recently gets no heartbeat. openraft requires both intervals
+        // together to be shorter than the election timeout, which the check above ensures.
         heartbeat_min_interval: Some(heartbeat * 2 / 3),
         // A follower waits for the leader's lease (the maximum timeout) and then for its own election timeout. By
         // default it starts an election after 1.1 to 1.4 s without a heartbeat.
         election_timeout_min: election_timeout,
         election_timeout_max: max_timeout,
+        // Pre-vote keeps a member that returns from a partition from deposing the leader.
         enable_pre_vote: Some(true),
+        // A restarted leader must win an election again, instead of resuming its term.
         enable_leader_restore: Some(false),
-        // Must be at least twice the longest election timeout.
+        // A leader that has lost its quorum sends nothing for this long at a time, so that the others can elect a new
+        // one. It must be at least twice the longest election timeout.
         quorum_loss_probe_interval: Some(4000.max(2 * max_timeout)),
+        // The node triggers snapshots itself, by the size of the log in bytes (`node/src/raft/snapshots.rs`).
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: keep_entries,
         install_snapshot_timeout: SNAPSHOT_TIMEOUT_MS,
         max_payload_entries: 1024,
+        // A write never waits for others to fill its batch.
         api_batch_linger_ms: Some(0),
+        // A follower's log must never go back. A node that loses its volume joins as a new member instead.
         allow_log_reversion: None,
         backoff: Some("100ms 200ms ...2s".to_owned()),
         ..Config::default()

@@ -1,4 +1,12 @@
 //! Analyses the subschema graph: rejects cycles, and checks that every per-key rule applies unconditionally.
+//!
+//! A schema validates a namespace as one JSON object, whose members are the keys. A per-key rule is an `x-confman-*`
+//! keyword such as `x-confman-sensitive`. It is looked up by the key's name alone, so it may be under `properties`,
+//! also through `allOf` or `$ref`, but not under `anyOf` or inside a value.
+//!
+//! Subschemas are identified by their index in the graph, and 0 is the root. An edge is in place if its target
+//! validates the same value, as with `allOf`. Only such edges can make validation loop, since the others descend into
+//! the value.
 
 use std::collections::BTreeSet;
 
@@ -22,6 +30,8 @@ pub(super) struct TopologicalOrder {
 /// Sorts the subschemas topologically. Rejects references that loop without descending into the value.
 pub(super) fn topological_order(graph: &SchemaGraph<'_>) -> Result<TopologicalOrder, SchemaError> {
     let count = graph.subschemas.len();
+    // This is Kahn's algorithm: a subschema is sorted once all its in-place targets are. Whatever stays unsorted is in
+    // a cycle, or leads to one.
     let mut unsorted_targets = vec![0_usize; count];
     let mut parents = vec![Vec::new(); count];
     for (index, subschema) in graph.subschemas.iter().enumerate() {
@@ -89,6 +99,7 @@ enum Scope {
 }
 
 impl Scope {
+    /// Returns the scope of the target of `edge`, for a subschema in this scope.
     fn follow_edge(self, edge: &Edge<'_>) -> Self {
         if edge.is_ignored || self == Self::Ignored {
             return Self::Ignored;
@@ -108,6 +119,7 @@ impl Scope {
             AppliesTo::Property(_) | AppliesTo::MatchingProperties(_) | AppliesTo::AdditionalProperties => {
                 at_key(Self::Key, Self::ConditionalKey)
             }
+            // Which keys are unevaluated can depend on the values, so this is always conditional.
             AppliesTo::Unevaluated => at_key(Self::ConditionalKey, Self::ConditionalKey),
             AppliesTo::PropertyNames | AppliesTo::Item(_) | AppliesTo::Items => Self::Nested,
         }
@@ -140,6 +152,7 @@ impl Scope {
 
 /// Rejects unresolved references that are in use, and `x-confman-*` keywords where they could not take effect.
 pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError> {
+    // References can reach one subschema in several scopes, and it must be valid in each.
     let mut seen = BTreeSet::from([(0, Scope::Namespace)]);
     let mut pending = vec![(0, Scope::Namespace)];
     while let Some((index, scope)) = pending.pop() {

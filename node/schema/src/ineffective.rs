@@ -1,5 +1,10 @@
 //! Finds keywords that look like a check, but check nothing. JSON Schema skips a keyword that is for another type than
 //! the value's, so the text `"100000"` satisfies `maximum: 100`. It also skips keywords that it does not know.
+//!
+//! Some warnings follow from the schema alone, such as that about `maximum` beside `"type": "string"`. Those are the
+//! `messages`. Others depend on the value: `maximum` without a `type` checks a number, but lets text pass. That is
+//! called a gap. For a schema with gaps, `KeyTable`s keep what it expects of each key, and `value_warnings` reports the
+//! keys whose current value goes unchecked.
 
 mod checks;
 mod ignored;
@@ -116,6 +121,7 @@ impl Expectation {
         self.text == Text::Allowed && self.typed_keyword.is_some() != self.has_content_schema
     }
 
+    /// Returns the warning for a value of `value_type`, if that is the kind of value which the gap leaves unchecked.
     fn describe_gap(self, value_type: ValueType) -> Option<String> {
         let is_text = matches!(value_type, ValueType::String | ValueType::Binary);
         match (self.has_gap(), self.typed_keyword, is_text) {
@@ -165,12 +171,15 @@ pub(super) struct IneffectiveKeywords {
 }
 
 impl IneffectiveKeywords {
+    /// Analyses a schema. In `leaves_first`, each subschema comes before those that apply it to the same value.
+    /// `reachable` has the subschemas that validation can reach.
     pub(super) fn find(
         graph: &SchemaGraph<'_>,
         leaves_first: &[usize],
         reachable: &BTreeSet<usize>,
         compile_pattern: PatternCompiler<'_>,
     ) -> Self {
+        // A subschema also expects what those expect that it applies through `allOf` or `$ref`.
         let mut expected = vec![Expectation::default(); graph.subschemas.len()];
         for &index in leaves_first {
             let applied = unconditional_targets(graph, index).map(|target| expected[target]);
@@ -184,6 +193,7 @@ impl IneffectiveKeywords {
             ..Self::default()
         };
 
+        // These subschemas describe the whole namespace, so their members are its keys.
         let roots = root_subschemas(graph);
         let mut keys = roots.iter().flat_map(|index| member_targets(&graph.subschemas[*index]));
         if keys.any(|target| expected[target].has_gap()) {
@@ -234,7 +244,10 @@ impl IneffectiveKeywords {
             .unwrap_or_default()
     }
 
+    /// Warns if the value of `key` falls into a gap. `names` is set if the schema also applies to other spellings of a
+    /// key, whose expectations are then combined.
     fn value_warning(&self, key: &str, form: ValueForm, names: Option<&KeyNames>) -> Option<Warning> {
+        // Secret references and encrypted values get no warning.
         let ValueForm::Plain(value_type) = form else {
             return None;
         };

@@ -1,6 +1,13 @@
 //! Rewrites a schema so that it charges its own cost to the validation budget. It gets a [`SubschemaSurcharge`]
 //! on each subschema whose work is not covered by the charges for reading the value, and a keyword that bounds the
 //! compiler's work.
+//!
+//! Users write schemas, and a small one can take very long to compile or evaluate, for example through references that
+//! multiply. The budget counts that work in steps, and aborts a run that takes too many. `SubschemaCosts::new`
+//! estimates the costs from the graph, and `instrument` writes them into the JSON that the validator is built from.
+//!
+//! For example, a subschema with a `pattern` gains `"enum": [surcharge]`. Every value matches that item, and comparing
+//! with it charges the cost of the regular expression before it runs.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -41,10 +48,12 @@ const NODE_BYTES: u64 = 160;
 
 /// The changes to make to one subschema.
 struct Instrumentation {
+    /// What each evaluation is charged, or `None` if the charges for reading the value are enough.
     surcharge: Option<SubschemaSurcharge>,
     compile_steps: u64,
     /// False if only a reference makes it a subschema. It may then also be data, such as the value of a `const`.
     is_nested: bool,
+    /// Set if the subschema describes a file inside text. `CONTENT_KEYWORD` finds its `contentSchema` by this name.
     content_id: Option<String>,
 }
 
@@ -96,6 +105,7 @@ impl SubschemaCosts {
             let own_steps = COMPILE_STEPS * (1 + keywordless.count() as u64);
             let compile_steps = edges.saturating_mul(steps_per_edge).saturating_add(own_steps);
 
+            // A subschema needs no surcharge if it applies no other, runs no regular expression, and has small errors.
             let is_free = subschema.edges.is_empty()
                 && surcharge.per_text_byte == 0
                 && surcharge.quoted_bytes <= MAX_UNCHARGED_QUOTED_BYTES;
@@ -122,6 +132,7 @@ impl SubschemaCosts {
         }
     }
 
+    /// Estimates the steps of compiling each subschema once.
     pub(super) fn total_compile_steps(&self) -> u64 {
         let steps = self.subschemas.values().map(|costs| costs.compile_steps);
         steps.fold(self.deprecation_message_bytes, u64::saturating_add)
@@ -129,6 +140,9 @@ impl SubschemaCosts {
 
     /// Adds the surcharges to `value`, a document that the graph was built from and that has not moved since. JSON
     /// pointers to subschemas stay valid.
+    ///
+    /// Subschemas are recognized by their address in memory. `encodes_references` is set in lenient mode, which accepts
+    /// a `$ref` that is not percent-encoded.
     pub(super) fn instrument(&self, value: &mut Value, encodes_references: bool) {
         let costs = self.subschemas.get(&std::ptr::from_ref(value));
         for item in value.as_array_mut().into_iter().flatten() {

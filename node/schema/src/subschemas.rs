@@ -1,5 +1,12 @@
 //! Builds the graph of a schema's subschemas, with an edge wherever one applies another. References are resolved
 //! through the same kind of registry that the validator uses.
+//!
+//! A subschema is any object or boolean that acts as a schema, such as each entry of `properties`. A resource is a
+//! document, or a subschema with an `$id`. Its URI is the base against which the references inside it are resolved.
+//!
+//! The graph is built in three passes. The first adds everything that is nested under the root, and notes the
+//! references. The second resolves those, which can add subschemas from stored schemas or from under unknown keywords.
+//! The third rejects `x-confman-*` keywords in whatever has still not become a subschema.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -90,6 +97,7 @@ pub(super) struct SchemaGraph<'a> {
     pub(super) references: Vec<(usize, &'a str, &'a str)>,
     /// The documents and the subschemas with an `$id`, by their URI.
     resources: BTreeMap<String, Vec<&'a Value>>,
+    /// The index of each subschema by its address and base URI, so that one which is reached twice is added once.
     index_by_address: BTreeMap<(*const Value, String), usize>,
     /// Values that were not parsed as schemas, such as those of unknown keywords, yet contain an `x-confman-*` keyword.
     /// Each is stored with its pointer.
@@ -163,6 +171,7 @@ impl<'a> SchemaGraph<'a> {
         self.add_subschema(registry, json, pointer, base, draft)
     }
 
+    /// Adds `json` and everything nested in it, unless it is known already, and returns its index.
     fn add_subschema(
         &mut self,
         registry: &Registry<'_>,
@@ -221,6 +230,8 @@ impl<'a> SchemaGraph<'a> {
         Ok(())
     }
 
+    /// Handles one keyword of the subschema at `index`: notes a reference for later, or adds the subschemas that the
+    /// keyword contains, with an edge to each that it applies.
     fn visit_keyword(
         &mut self,
         registry: &Registry<'_>,
@@ -245,6 +256,8 @@ impl<'a> SchemaGraph<'a> {
 
         let parent = &self.subschemas[index];
         let (base, draft) = (Arc::clone(&parent.base_uri), parent.draft);
+        // `since` is the first draft that has the keyword. Ignored subschemas are still added, so that references can
+        // point to them and misplaced `x-confman-*` keywords in them are found.
         let is_ignored = draft < since || parent.ref_overrides_siblings();
         let children: Box<dyn Iterator<Item = _>> = match (applicator, value) {
             (Applicator::One(applies), _) => Box::new([(pointer, value, Some(applies))].into_iter()),
@@ -286,6 +299,8 @@ impl<'a> SchemaGraph<'a> {
         }
     }
 
+    /// Turns each noted reference into edges. One that does not resolve only leaves a `reference_error`, because it is
+    /// harmless in a definition that nothing uses.
     fn resolve_references(&mut self, registry: &'a Registry<'a>) -> Result<(), SchemaError> {
         let mut targets = Vec::new();
         // Resolving a reference may add subschemas with more references, so the list can grow during this loop.
@@ -316,7 +331,8 @@ impl<'a> SchemaGraph<'a> {
             // `$recursiveRef` can only refer to an anchor without a name, and `$dynamicRef` to one that has a name.
             let fits_keyword = (keyword == "$recursiveRef") == name.is_empty();
             let is_dynamic = fits_keyword && dynamic_anchors(self.subschemas[target].json).any(|anchor| anchor == name);
-            // Which of several dynamic anchors applies depends on the validator's path to this subschema.
+            // Which of several dynamic anchors applies depends on the validator's path to this subschema, so each of
+            // them gets a conditional edge.
             let candidates = anchors.get(name.as_str()).filter(|all| is_dynamic && all.len() > 1);
             let (applies, candidates) = candidates
                 .map_or((AppliesTo::SameValue, std::slice::from_ref(&target)), |all| {
@@ -359,6 +375,7 @@ impl<'a> SchemaGraph<'a> {
         }
 
         let resolver = registry.resolver(self.subschemas[index].base_uri.as_ref().clone());
+        // Look up the resource first, which is the part before `#`, and then the fragment within it.
         let uri = reference.split_once('#').map_or(reference, |(uri, _)| uri);
         let document = resolver.lookup(if uri.is_empty() { "#" } else { uri });
         let Some(document) = document.ok().filter(|document| is_schema(document.contents())) else {
@@ -368,6 +385,7 @@ impl<'a> SchemaGraph<'a> {
         let (json, within, draft) = document.into_inner();
         let base = within.base_uri();
 
+        // Several resources may have one URI only if they are equal.
         let same_uri = self.resources.get(base.as_str()).map(Vec::as_slice).unwrap_or_default();
         let is_different = |other: &Value| !std::ptr::eq(other, json) && other != json;
         let differs = || same_uri.iter().copied().any(is_different);
@@ -379,6 +397,7 @@ impl<'a> SchemaGraph<'a> {
         let document = self.add_subschema(registry, json, format!("{uri}#"), base, draft)?;
         let target = resolver.lookup(reference).ok();
         let Some(target) = target.filter(|target| is_schema(target.contents())) else {
+            // A local reference below the root may come from a pasted schema, in which `#` meant that schema's root.
             let is_nested = uri.is_empty() && index != document;
             return Ok(Err(if is_nested { MAYBE_PASTED } else { UNRESOLVED }));
         };

@@ -1,5 +1,9 @@
 //! Decides whether release 0.1.0 would compile a schema. Only such schemas may be stored at cluster version 1, because
 //! a 0.1.0 node can still become the leader. These rules are frozen and used for nothing else.
+//!
+//! Release 0.1.0 bounded the work of validation by counting, when it compiled a schema, how many keywords can be
+//! evaluated at any one location in a value. References multiply that count: an `allOf` with ten references to a
+//! definition of ten keywords evaluates about a hundred. The second half of this file repeats that count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,6 +37,7 @@ pub(super) fn is_v1_compatible(text: &str, graph: &SchemaGraph<'_>, order: &Topo
     let patterns: Vec<&str> = patterns.collect();
     text.len() <= MAX_SCHEMA_BYTES
         && subschemas.len() <= MAX_SUBSCHEMAS
+        // No subschema may be reached only through a reference, as one in a stored schema is.
         && subschemas.len() == graph.nested_count
         && order.longest_chain <= MAX_CHAIN_LENGTH
         && patterns.len() <= MAX_PATTERNS
@@ -109,9 +114,13 @@ fn sum_evaluations(
 }
 
 /// Returns true if no location in any value can need more than [`MAX_EVALUATIONS`].
+///
+/// `in_place` counts, for each subschema, the evaluations on its own value. `worst` is the highest count at that value
+/// or below it. Each round looks one level deeper, until nothing changes or no value can be nested further.
 fn is_within_evaluation_limit(subschemas: &[Subschema<'_>], leaves_first: &[usize]) -> bool {
     let mut in_place = vec![EvaluationCounts::default(); subschemas.len()];
     for &index in leaves_first {
+        // A keyword counts once, and once more for every 16 entries of a list of data, such as `enum`.
         let own = subschemas[index].keywords().map(|(keyword, value)| {
             let entries = value
                 .as_array()
@@ -161,6 +170,8 @@ fn max_child_evaluations(subschemas: &[Subschema<'_>], leaves_first: &[usize], w
             )
         });
         let items = sum(|applies| matches!(applies, AppliesTo::Items | AppliesTo::Unevaluated));
+        // `properties` and `items` apply to every property or item. `other` is the count at a child that this subschema
+        // does not name, which is either a property or an item.
         let other = properties
             .saturating_add(sum(|applies| applies == AppliesTo::AdditionalProperties))
             .max(items);
@@ -174,6 +185,8 @@ fn max_child_evaluations(subschemas: &[Subschema<'_>], leaves_first: &[usize], w
             }
         }
 
+        // The subschemas that apply to the same value add their counts child by child. For a child that one of them
+        // does not name, its entry under `None` counts.
         let applied = subschema.in_place_targets().flat_map(|target| below[target].keys());
         let parts: BTreeSet<_> = applied.chain(own.keys()).copied().collect();
         entries += parts.len() - 1;

@@ -1,4 +1,7 @@
 //! Role and scope checks against the store's in-memory namespaces.
+//!
+//! A scope restricts a credential further than its roles do: an API key can be limited to a subtree, or to reads.
+//! `caller.login` is the identity in the credential, and `caller.person` the same after aliases are resolved.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -28,6 +31,7 @@ pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action:
     let in_scope = !caller.scope.read_only || is_read_only(action);
     let allowed = in_scope && strongest_role(namespaces, caller, path).is_some_and(|role| allows(role, action));
     if !allowed {
+        // The refusal may be answered as a 404, so leave a note for the access log.
         note_denial(path);
     }
     allowed
@@ -47,6 +51,7 @@ pub(crate) fn may_read_request(
     let namespaces = view.namespaces();
     let may_review_in = |path: &NamespacePath| is_allowed(namespaces, caller, Action::Review, path);
     let may_read = |path: &NamespacePath| is_allowed(namespaces, caller, Action::ReadPublished, path);
+    // Someone whom the request would make a root admin may read it only while it is open.
     let is_new_admin = caller.person.is_among(&request.requirements.new_root_admins);
     if may_read(&request.namespace)
         || (is_new_admin && !request.state.is_final() && caller.scope.covers(&request.namespace))
@@ -54,9 +59,11 @@ pub(crate) fn may_read_request(
         return true;
     }
     let current = with_rules_naming(view, caller, request);
+    // A descendant's rule names the caller, who must also be a reviewer in that descendant.
     if is_asked_from_below(&current, &caller.person, may_review_in) {
         return true;
     }
+    // Without the identity settings, a machine cannot be recognized. Access is then denied.
     let Ok(Some(cluster)) = view.cluster() else {
         return false;
     };
@@ -65,6 +72,7 @@ pub(crate) fn may_read_request(
     if floor.is_some_and(|ancestor| is_allowed(namespaces, caller, Action::Govern, &ancestor.path)) {
         return true;
     }
+    // This is empty for a person. A machine must be able to read the descendant whose rule names it.
     let rules = rules_for_machine(&current, &lineage, &cluster.identity, &caller.login);
     rules
         .iter()

@@ -2,6 +2,8 @@
 //!
 //! An application that reads only at start-up may do so before the operator has seen its pod. Without this wait, it
 //! would always start with the last good values, and could never be a canary.
+//!
+//! A pod waits for a few seconds at most, and only once, so a handler that starts again after the wait does not loop.
 
 use std::time::Instant;
 
@@ -31,20 +33,27 @@ pub(super) async fn wait(
     }
 }
 
+/// Waits if the caller is an application that has not read `namespace` recently. `owner` is the namespace that has the
+/// rollout: `namespace` itself, or an ancestor.
 async fn wait_if_new(
     app: &App,
     ctx: &RequestContext,
     namespace: &NamespacePath,
     owner: &NamespacePath,
 ) -> Result<bool, Problem> {
+    // No rollout applies to a person, or to a caller who asks for the live view.
     let Some(application) = Application::of_request(app, ctx) else {
         return Ok(false);
     };
     // Clients also try namespaces that do not exist, which have nothing to wait for.
     let is_missing = app.reader.state().namespace(namespace).is_none();
+    // A pod that has read before, here or on another node, has started already. Its presence is what this node
+    // remembers of its reads.
     if is_missing || has_read_before(ctx) || application.presence(app, namespace).is_known(now()) {
         return Ok(false);
     }
+    // The wait is counted per rollout, so that a pod which reads several namespaces under it waits once. `None` means
+    // that it has had its wait.
     let Some(deadline) = application.presence(app, owner).begin_wait(Instant::now()) else {
         return Ok(false);
     };
@@ -56,6 +65,8 @@ async fn wait_if_new(
     let ended = ctx
         .without_slot(async { Ok(app.stopping.run_until_cancelled(decision).await) })
         .await?;
+    // `None` is a shutdown of the node, and `Ok(false)` a closed store: the handler then responds at once. After a
+    // decision or a timeout, it starts again.
     let is_stopping = matches!(ended, None | Some(Ok(false)));
     Ok(!is_stopping)
 }

@@ -1,4 +1,8 @@
 //! Decides which requests enter the access log, for every route and protocol: refusals, and reads of secrets.
+//!
+//! A caller who may not read something gets a 404, like one who asks for something missing. The response cannot tell
+//! the two apart, so role checks leave `RequestNotes` on the request's task. The notes also name the user whose stamped
+//! command the operator has relayed, so that the log names that user rather than the operator.
 
 use std::sync::Arc;
 
@@ -29,6 +33,8 @@ pub(in crate::http) fn record(
     }
 
     let mut notes = notes::take();
+    // `None` means that nothing is logged. An entry with a reason is a refusal, and one without is a read of a secret,
+    // which is the only other response that is not plain.
     let cause = match result {
         Ok(response) if response.status() == StatusCode::NOT_FOUND => hidden_refusal(&notes),
         Ok(_) => Some(Entry::default()),
@@ -72,6 +78,7 @@ pub(in crate::http) fn note_caller(caller: &Caller) {
     }
 }
 
+/// Whether `response` certainly needs no entry: it returns no secret, and is not a 404, which may hide a refusal.
 pub(in crate::http) fn is_plain(response: &Response<Body>) -> bool {
     response.status() != StatusCode::NOT_FOUND && !reply::returns_secret(response)
 }
@@ -93,6 +100,7 @@ fn refusal(problem: &Problem, notes: &RequestNotes) -> Option<Entry> {
     };
     match (kind, problem.rejection.as_deref()) {
         (ProblemType::NotFound, _) => hidden_refusal(notes),
+        // These say that the state is not as the caller expected, and not that the caller is forbidden something.
         (ProblemType::NotInitialised | ProblemType::PreconditionFailed, Some(_)) => None,
         (_, Some(rejection)) => Some(rejection_cause(rejection)),
         // These details are the node's own words, with at most a path in them.
@@ -102,6 +110,7 @@ fn refusal(problem: &Problem, notes: &RequestNotes) -> Option<Entry> {
             ..named(kind.name())
         }),
         (_, None) => {
+            // Of all rate limits, only that on failed logins is logged.
             let is_throttled_login =
                 kind == ProblemType::RateLimited && problem.limit == Some(limits::LOGIN_FAILURES.format_value());
             is_throttled_login.then(|| named("throttled"))
@@ -121,6 +130,7 @@ fn hidden_refusal(notes: &RequestNotes) -> Option<Entry> {
 /// Takes only the name and the namespace of `rejection`, because its other fields can quote a value.
 fn rejection_cause(rejection: &Rejection) -> Entry {
     let json = serde_json::to_value(rejection).unwrap_or_default();
+    // A variant is serialized as `{"name": {fields}}`, or as just its name if it has no fields.
     let (name, fields) = match json.as_object().and_then(|variant| variant.iter().next()) {
         Some((name, fields)) => (name.as_str(), fields),
         None => (json.as_str().unwrap_or_default(), &json),

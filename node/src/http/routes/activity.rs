@@ -35,6 +35,7 @@ struct Filter {
     from: Option<Timestamp>,
     key: Option<ConfigKey>,
     author: Option<ActorFilter>,
+    /// Whether items say how far their rollout has got. Clients of earlier releases reject that field.
     with_delivery: bool,
 }
 
@@ -50,6 +51,7 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
     if to.is_some() && to < from {
         return Err(bad_parameter("to", "must not be before from"));
     }
+    // A cursor says where to continue. Only the first page starts at the time `to`.
     let resume = cursor::decode(ctx)?.map(|text| parse_position(&text)).transpose()?;
     scan::respond(app, ctx, move |scan| {
         let before = match (resume, to) {
@@ -70,18 +72,26 @@ fn repeats_rollout_move(event: &AuditEvent) -> bool {
 }
 
 /// Reads the items before the position `before`, newest first, and returns them with the cursor of the next page.
+///
+/// Only events that publish a value or change settings are listed. The first listed event of a log entry starts an
+/// item, and each listed event adds its key. Other events still advance the cursor, so a page that runs out of time can
+/// be empty without being the last.
 fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>) -> ScanResult<ActivityView> {
     let mut events = MergedEvents::new(scan, before)?;
     let mut history = PageHistory::new(scan.view);
     let gate = Gate::new(scan.view, scan.validator);
     let mut values = ValueLoader::new(&gate);
     let mut items: Vec<ActivityView> = Vec::new();
+    // `request` belongs to the current item, and `keys` counts the listed events of the page. `last` is the position of
+    // the last consumed event, and becomes the cursor `next` if the page ends early.
     let (mut request, mut keys, mut last, mut next) = (None, 0, None, None);
-    // The log index of the last change that another author made.
+    // The log index of the last item that the `author` filter refused, whose other events must be left out too.
     let mut skipped = None;
     let resets = scan.view.time_resets();
 
     while let Some((event, is_visible)) = events.pop_newest()? {
+        // Times are corrected for resets of a wrong clock, so that they never decrease along the log. All remaining
+        // events are therefore too old as well. Without `from`, this comparison is false.
         if Some(resets.corrected(event.position.index, event.time)) < filter.from {
             break;
         }
@@ -93,6 +103,7 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
             && (PUBLISHING_ACTIONS.contains(&event.action) || SETTINGS_ACTIONS.contains(&event.action));
         let starts_item = is_listed && items.last().is_none_or(|item| item.index != event.position.index);
 
+        // The limit on items never splits an item, whereas those on keys and bytes can.
         let is_full = (starts_item && items.len() == scan.limit) || keys == limits::PAGE_SIZE.value || values.is_full();
         // Every page consumes at least one event, so that the cursor always advances.
         if last.is_some() && (is_full || scan.is_out_of_time()) {

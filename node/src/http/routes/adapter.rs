@@ -43,6 +43,8 @@ pub(in crate::http) fn unrouted_problem(method: &Method, path: &str) -> Option<P
 }
 
 /// Records a read of the effective view of `namespace`. Clients also try namespaces that do not exist.
+///
+/// `revision` is the log index up to which the caller now has the values, or 0 if the response had none.
 pub(super) fn record_read(app: &App, ctx: &RequestContext, namespace: &NamespacePath, served: &Served, revision: u64) {
     if app.reader.state().namespace(namespace).is_some() {
         app.record_read(ctx, namespace, ReadScope::Effective, served, revision);
@@ -97,6 +99,9 @@ pub(super) struct Selection {
 
 /// Reads the effective values after the key `after` that match one of the sorted `patterns`. A missing namespace has
 /// none.
+///
+/// The values are charged to `budget`, which several calls may share. `after` moves to each selected key, so that
+/// overlapping patterns select no key twice.
 pub(super) fn select_values(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
@@ -110,11 +115,14 @@ pub(super) fn select_values(
     }
 
     let layers = view_layers(view, namespace);
+    // No stored key contains a slash, so such a pattern matches nothing.
     for pattern in patterns.iter().filter(|pattern| !pattern.text.contains('/')) {
         // A scan starts after a key, so the key that equals the pattern is looked up separately.
         let exact = ConfigKey::parse(&pattern.text).ok();
         let first = exact.as_ref().map(|key| view.effective_version(&layers, key));
         let mut batch = Vec::from_iter(first.transpose()?.flatten());
+        // `position` is the key after which the scan continues. Only a prefix needs a scan. If the prefix is not a
+        // valid key, the scan begins at `after` or at the first key, and passes over what sorts before the prefix.
         let (mut position, mut has_next) = (exact.max(after.clone()), pattern.is_prefix);
 
         loop {
@@ -143,6 +151,7 @@ pub(super) fn select_values(
             position =
                 view.visit_effective_versions(&layers, position.as_ref(), &mut step, |version| batch.push(version))?;
             let last = position.as_ref().map(ConfigKey::as_str);
+            // Keys are sorted, so the scan ends once it is past the keys with the prefix.
             has_next = last.is_some_and(|last| last < pattern.text.as_str() || pattern.matches(last));
         }
     }

@@ -1,5 +1,8 @@
 //! Serves the audit log of a namespace, including its descendants and the changes that it inherits, either in pages or
 //! as an export of the whole chain.
+//!
+//! An event's position is the index of its log entry, and `seq`, its number within that entry. A `cursor` continues one
+//! query. The parameter `after` is a position that a client has saved, to fetch only the events that are new since.
 
 mod export;
 pub(super) mod filter;
@@ -88,15 +91,20 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let page = app.read_blocking(move |view| {
             let resets = view.time_resets();
             let is_inherited = inherited_by(view.namespaces(), &namespace, &resets);
+            // The closure cannot return an error, so it ends the scan and leaves the error here.
             let mut failed = None;
             let page = view.audit_events_with_inherited(&namespace, range, |event| {
-                // A newer event may be in a namespace that `namespaces` lacks. Whoever resumes after it would miss it.
+                // Roles are checked against the namespaces as they were at `read_point`. A newer event may be in a
+                // namespace that was created since, and look unreadable. A client that resumes with `after` would then
+                // miss it for good, so its page ends before such events.
                 let is_too_new = after.is_some() && event.position.index > read_point.index;
+                // Corrected for resets of a wrong clock, times never decrease, so the scan can end with the range.
                 let time = resets.corrected(event.position.index, event.time);
                 if is_too_new || filter.is_past_time_range(time, order) {
                     return FilterAction::End;
                 }
 
+                // A reader of the namespace also sees the changes that it inherited, even without a role above it.
                 let is_visible = is_inherited(event) || is_readable(event);
                 match is_visible.then(|| filter.matches(view, event)) {
                     Some(Ok(true)) => FilterAction::Keep,
@@ -117,6 +125,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         });
 
         let (mut page, names) = page.await?;
+        // Clients of earlier releases reject the fields that they do not know.
         hide_audit_members(ctx.headers(), &mut page.items);
         let detail_of = |event: &AuditEvent| names.as_ref().map(|names| detail_with_name(event, names));
         let json = if with_values {

@@ -4,6 +4,9 @@
 //! For example, `/azure/shop/kv?label=prod` lists the effective keys of `/shop/prod`, and the empty label those of
 //! `/shop`. The store's namespace is called the root here. `Served` is the view of a namespace that the caller gets
 //! during a rollout, and `shadowed` removes the settings that .NET would merge in the wrong order.
+//!
+//! A list comes in pages, ordered by label and key. Each link to the next page carries the change index, which is the
+//! log index at which the values last changed. A later page is refused if they have changed since.
 
 mod filter;
 mod key_value;
@@ -58,6 +61,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
 
     let path = target::percent_decode(target::strip_route_prefix(ctx.path(), "/azure/"));
     let (root, rest) = path.split_once("/kv").ok_or_else(not_found)?;
+    // `key` is set for a read of one key-value, `/kv/KEY`, and is `None` for a list.
     let (root, key) = (parse_root(root)?, rest.strip_prefix('/'));
     let exact = |text: &str| {
         vec![NamePattern {
@@ -79,14 +83,19 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let read_point = match &after {
         // The previous page came from a node that is ahead of this one.
         Some(start) if start.changed > app.validator().applied_position().index => app.read_barrier().await?,
+        // Roles are checked afterwards, by `resolve_labels`.
         Some(_) | None => app.wait_for_consistency(ctx, |_| true).await?,
     };
 
     let labels = resolve_labels(ctx, &app.reader.state().namespaces(), &root, &labels)?;
     let query = ctx.head().uri.query().unwrap_or("");
+    // `inputs` is the cache key. All callers share the cache, so it names the query, and the revision and rollout view
+    // of each namespace that the caller may read. `changed` is the highest change index among them.
     let (mut inputs, mut changed) = (query.to_owned(), 0);
     let views: Vec<_> = labels.values().map(|it| Served::find(app, ctx, it)).collect();
     for (namespace, served) in labels.values().zip(&views) {
+        // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can
+        // change meanwhile, so the read then starts again. The recursion ends because a pod gets only one such wait.
         if first_read::wait(app, ctx, namespace, served).await? {
             return Box::pin(read(app, ctx)).await;
         }
@@ -115,7 +124,8 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     }
     let mut response = conditional_response(ctx, &rendered, if key.is_some() { ITEM_TYPE } else { LIST_TYPE })?;
 
-    // Providers poll for feature flags too, which says nothing about the values that they have.
+    // The list of readers tells rollouts which pods have fetched a change. A poll for feature flags, a `HEAD` request
+    // and a 404 fetch no values, so they are recorded with index 0 and no rollout, which claims nothing.
     let has_values =
         rendered.status.is_success() && !query.contains(".appconfig.featureflag") && ctx.head().method == Method::GET;
     for (namespace, served) in labels.values().zip(&views) {
@@ -135,6 +145,9 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
 }
 
 /// Selects and authorizes the namespaces of the label `patterns`. As in Azure, a label that does not exist is empty.
+///
+/// A wildcard selects only the children that the caller may read, whereas naming an unreadable one is a 403. If no
+/// selected namespace exists, the root is checked, so that a mistyped store is an error and not an empty list.
 fn resolve_labels(
     ctx: &RequestContext,
     namespaces: &Namespaces,
@@ -207,6 +220,10 @@ fn next_link(query: &str, changed: u64, (label, key): &(String, ConfigKey)) -> S
 }
 
 /// Rejects a later page if the values have changed since the first, so that no client loads part of a change set.
+///
+/// `expected` is the change index in the link, and `read_at` the revision at which this page was read. The values have
+/// changed if a rollout has switched the caller's view, or if a change was published. A page that was read at or before
+/// `expected` cannot have a later change, so it needs no second check.
 async fn check_unchanged(
     app: &App,
     ctx: &RequestContext,
@@ -229,12 +246,15 @@ async fn check_unchanged(
 #[derive(Default)]
 struct Page {
     key_filter: Vec<NamePattern>,
+    /// For each label, its values on this page, and the keys that may be the same setting to .NET.
     selections: Vec<(String, Selection, Rivals)>,
     has_more: bool,
     has_secrets: bool,
+    /// The highest revision of all selected namespaces, including those with no key on this page.
     revision: u64,
 }
 
+/// Reads the values of one page from one snapshot, starting behind `after`. All labels share the page's size limit.
 fn read_page(
     gate: &Gate<'_, '_>,
     labels: Vec<((String, NamespacePath), Served)>,
@@ -248,6 +268,7 @@ fn read_page(
             .revision
             .max(view_revision(gate.view, &namespace)?)
             .max(served.switched_at);
+        // Skip the labels that earlier pages have finished, and those after the page is full.
         if !page.has_more && after.is_none_or(|start| start.label <= label) {
             let after = after
                 .filter(|start| start.label == label)
@@ -282,6 +303,7 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
     for (label, selection, rivals) in page.selections {
         let mut remainders = rivals.resolve(secrets)?;
         for version in selection.versions {
+            // The next page starts after the last key that was read, even if that key is left out of this one.
             last_key = Some((label.clone(), version.key.clone()));
             let Some(name) = nested::served_name(&version.key, &page.key_filter) else {
                 continue;
@@ -312,6 +334,7 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
                 .map(|last| next_link(query, changed, &last));
             // The tag covers only the selected keys, because clients reload whenever it changes.
             let mut tags: Vec<u8> = items.iter().flat_map(|item| *item.etag.as_bytes()).collect();
+            // The link is part of the response, and contains the change index.
             if link.is_some() {
                 tags.extend(changed.to_be_bytes());
             }

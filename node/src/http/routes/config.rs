@@ -1,4 +1,8 @@
 //! Handlers for published values: read one, list a namespace, or write directly where no approval is required.
+//!
+//! These routes serve a namespace's own values; `effective` adds the inherited ones. `Served` says which values the
+//! caller gets while a rollout withholds changes: a canary has a change that other pods lack. Reads of values are
+//! recorded, so that a rollout can tell which pods have fetched its change.
 
 pub mod delete;
 mod list;
@@ -75,6 +79,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     match target.resolve(&namespaces, actor, Action::ReadPublished) {
         Some(ResolvedTarget::Namespace(namespace)) => {
             let served = Served::find(app, ctx, namespace);
+            // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can
+            // change meanwhile, so the read then starts again. The recursion ends because a pod gets only one such
+            // wait.
             if first_read::wait(app, ctx, namespace, &served).await? {
                 return Box::pin(read(app, ctx)).await;
             }
@@ -89,6 +96,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
         Some(ResolvedTarget::Key(key)) if wants_meta => meta::read(app, key),
         Some(ResolvedTarget::Key(key)) => {
+            // No rollout applies to a version that is asked for by number.
             let served = match ctx.parameter("version") {
                 Some(_) => Served::default(),
                 None => Served::find(app, ctx, &key.namespace),
@@ -116,6 +124,7 @@ async fn read_value(
 
     let state = app.reader.state();
     let found = match number {
+        // A rollout applies to the caller, who may therefore get an earlier version than the live one.
         None if served.is_staged() => served.staged_version(state, &target.namespace, &target.key),
         None => state.get_live_version(&target.namespace, &target.key),
         Some(number) => {
@@ -124,12 +133,14 @@ async fn read_value(
         }
     };
     let found = found.map_err(|error| storage_problem(&error))?;
+    // A version without a digest is a deletion, and counts as not found.
     let found = found.and_then(|version| Some((version.digest?, version)));
 
     if found.is_some() {
         reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "failures", "limit", "cursor"])?;
     }
-    // A canary that finds its key deleted has fetched the change too.
+    // A read by version number says nothing about the caller's current values. `attempt` is above 0 if a stage has
+    // selected the caller, and a canary that finds its key deleted has fetched the change too.
     if number.is_none() && (found.is_some() || served.attempt > 0) {
         app.record_read(ctx, &target.namespace, ReadScope::Own, served, read_point.index);
     }
@@ -219,6 +230,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         key: target.key.clone(),
         value,
         expected,
+        // The leader validates the value, and fills this in.
         verdict: None,
     });
     let result = write::propose(app, incoming, command).await?;

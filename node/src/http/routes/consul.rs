@@ -5,6 +5,10 @@
 //! deepest namespace on the path answers, with two exceptions. If it does not exist, the nearest one above it answers,
 //! which is called the holder. If it was created while an ancestor had keys in its folder, that ancestor, the keeper,
 //! answers until it has deleted them all. That deletion hands the folder over (see `confman_core::folder_owner`).
+//!
+//! Consul's clients watch with blocking queries: they send back the last `X-Consul-Index`, and the response waits until
+//! it is higher. That index must therefore rise with every change of the response. The router calls
+//! `BlockingQuery::wait` first, and `read` afterwards.
 
 mod folders;
 mod handover;
@@ -63,8 +67,11 @@ struct KvQuery {
     namespace: NamespacePath,
     /// The namespace as the client spelled it, with a trailing slash. Clients strip it from the keys that they get.
     folder: String,
+    /// The key or key prefix: the part of the path after `folder`.
     pattern: NamePattern,
     shape: Shape,
+    /// Which values of `namespace` the caller gets: during a rollout, a canary has a change that other pods lack. It is
+    /// part of the cache key, and raises the index when the rollout moves.
     served: Served,
     /// The namespace that the path names, if a holder or keeper answers in its place. `namespace` is then that
     /// ancestor.
@@ -94,6 +101,7 @@ impl KvQuery {
         }
 
         let namespaces = app.reader.state().namespaces();
+        // A prefix that names an existing namespace, as in `shop/db?recurse`, is read as if it ended with a slash.
         let whole = if is_prefix { parse_folder(path) } else { None };
         let whole = whole.filter(|whole| namespaces.contains_key(whole));
         let (namespace, folder, name) = match whole {
@@ -136,6 +144,9 @@ impl KvQuery {
     }
 
     /// Returns the `X-Consul-Index`, given the change index of the view. It is never 0, on which clients would spin.
+    ///
+    /// It also covers the namespaces that decide which one answers, because a change there can replace the whole
+    /// response without touching the view.
     async fn consul_index(&self, app: &App, changed: u64) -> Result<u64, Problem> {
         let mut index = changed.max(self.served.switched_at).max(1);
         if let Some(child) = self.outermost_missing() {
@@ -164,20 +175,28 @@ fn split_path(path: &str) -> (NamespacePath, String, &str) {
     (namespace, path[..length].to_owned(), &path[length..])
 }
 
+/// Serves a read of `/v1/kv`, from the cache if possible, and records the caller as a reader of the namespace.
 pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    // The closure only decides who may wait for a future log index, which Consul's routes have no parameter for.
+    // `KvQuery::resolve` authorizes the caller.
     let read_point = match ctx.parameter("consistent") {
         Some(_) => app.read_barrier().await?,
         None => app.wait_for_consistency(ctx, |_| true).await?,
     };
 
     let query = KvQuery::resolve(app, ctx)?;
+    // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can change
+    // meanwhile, so the read then starts again. The recursion ends because a pod gets only one such wait.
     if first_read::wait(app, ctx, &query.namespace, &query.served).await? {
         return Box::pin(read(app, ctx)).await;
     }
 
+    // `view.changed` rises only when the caller's values change, so it wakes clients. `view.revision` rises whenever
+    // the response may differ, even for a new role, so it keys the cache.
     let view = query.served.adjust(current_index(app, &query.namespace).await?);
     let index = query.consul_index(app, view.changed).await?;
     let separator = ctx.parameter("separator").unwrap_or("");
+    // All callers share the cache, so this must name everything that the body depends on besides the request's path.
     let inputs = format!(
         "{} {index} {} {} {}/{separator}",
         view.revision,
@@ -190,7 +209,8 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let rendered = adapter::cached(app, ctx, &[&query.namespace], &inputs, render).await?;
 
     if !query.deciders.is_empty() && KvQuery::resolve(app, ctx)?.namespace != query.namespace {
-        // The folder changed hands during this read, which may have found it empty.
+        // The keeper has changed during this read, as when it deleted its last key in the folder. The read may have
+        // found the folder empty, so ask the namespace that answers now.
         return Box::pin(read(app, ctx)).await;
     }
 
@@ -205,6 +225,9 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         rendered.to_response(reply::JSON_CONTENT_TYPE)
     };
 
+    // The list of readers tells rollouts which pods have fetched a change. It records the log index up to which the
+    // caller has the values, where 0 claims nothing. Under a rollout, a 404 counts as fetched too, because the change
+    // may have deleted the key.
     let has_values = rendered.status.is_success() && query.shape != Shape::Keys;
     // Listing the keys does not fetch a change.
     let served = Some(&query.served).filter(|_| query.shape != Shape::Keys);
@@ -241,6 +264,8 @@ struct KvPair {
     modify_index: u64,
 }
 
+/// Reads the values that the caller is served and builds the body, after a cache miss. `index` is the `X-Consul-Index`.
+/// If no key matches, the result is an empty 404, as in Consul.
 async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64) -> Result<RenderedView, Problem> {
     let (namespace, patterns, mut budget) = (query.namespace.clone(), [query.stored_pattern()], WHOLE_VIEW);
     let (is_profile, served) = (query.folder.contains(','), query.served.clone());
@@ -248,6 +273,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
         let view = gate.view;
         let selection = served.read(view, || {
             let mut selection = adapter::select_values(view, &namespace, &patterns, None, &mut budget)?;
+            // A folder with a comma, such as `orders,prod`, is a Spring profile.
             if is_profile {
                 retain_profile_keys(view, &namespace, &mut selection.versions)?;
             } else if selection
@@ -374,6 +400,7 @@ impl BlockingQuery {
     /// so that they take no memory during it.
     pub(super) async fn wait(self, app: &App, ctx: &RequestContext) -> Result<(), Problem> {
         let deadline = Instant::now() + self.wait;
+        // Subscribe before the first check, so that no change falls between the check and the wait.
         let mut listener = listen(app, ctx)?;
         let _parked = ctx.park_connection();
         if Box::pin(self.is_from_other_history(app)).await? {
@@ -410,6 +437,7 @@ impl BlockingQuery {
 fn listen(app: &App, ctx: &RequestContext) -> Result<Listener, Problem> {
     let query = KvQuery::resolve(app, ctx)?;
     let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
+    // A listener also wakes for ancestors, so use the deepest namespace that could answer, even if it is missing.
     let deepest = query.possible_child().or(query.missing).unwrap_or(query.namespace);
     Ok(Listener::new(app.feed.clone(), permit, &deepest))
 }

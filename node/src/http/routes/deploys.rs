@@ -58,13 +58,12 @@ pub(in crate::http) async fn find_secrets(
     }
 }
 
-/// Tells whether the rules allow a deploy, whatever it would have to wait for. Fails without a quorum.
+/// Tells whether the rules allow a deploy. It ignores `Plan::obstacle`, which only makes a deploy wait. Fails without a
+/// quorum.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "the other rejections mean the same as in a publish"
 )]
-/// Tells whether the rules allow a deploy. It ignores `Plan::obstacle`, which only makes a deploy wait. Fails without a
-/// quorum.
 pub(crate) async fn check(app: &App, request: DeployRequest) -> Result<DeployVerdict, Problem> {
     app.read_barrier().await?;
     let validator = app.validator().clone();
@@ -72,8 +71,10 @@ pub(crate) async fn check(app: &App, request: DeployRequest) -> Result<DeployVer
     match checked.await? {
         Ok(warnings) => Ok(verdict::accepted(&warnings)),
         Err(error) => match into_rejection(error)? {
+            // An outdated validation says nothing about the deploy, so it is an error rather than a verdict.
             outdated @ Rejection::VerdictOutdated => Err(Problem::from_rejection(outdated)),
-            // A dry run waits for nothing, so this is a rule that holds until the change has settled.
+            // A dry run ignores the obstacles that only make a deploy wait. So this refusal comes from a rule, which
+            // holds until an earlier change has finished.
             Rejection::RolloutRefused { detail } => Ok(verdict::refused(detail)),
             rejection => Ok(to_verdict(&rejection)),
         },
@@ -143,6 +144,8 @@ fn prepare(
     rehearse(validator, view, plan).map(Some)
 }
 
+/// Rehearses a deploy for admission, without regard to `Plan::obstacle`, and returns its warnings about standby
+/// changes.
 fn dry_run(
     validator: &Validator,
     view: &SnapshotView<'_>,
@@ -154,6 +157,8 @@ fn dry_run(
     Ok(warnings)
 }
 
+/// Validates the command and evaluates it in the state machine, without storing anything. Returns the validated
+/// command.
 fn rehearse(validator: &Validator, view: &SnapshotView<'_>, plan: Plan) -> Result<Box<Command>, ValidationError> {
     let mut command = Command::PublishDeploy(plan.command);
     validator.check_cluster_version(&command)?;
@@ -162,6 +167,7 @@ fn rehearse(validator: &Validator, view: &SnapshotView<'_>, plan: Plan) -> Resul
     Ok(Box::new(command))
 }
 
+/// Separates a refusal of the deploy from a failure of this node, which becomes a 500.
 fn into_rejection(error: ValidationError) -> Result<Rejection, Problem> {
     match error {
         ValidationError::Refused(rejection) => Ok(rejection),

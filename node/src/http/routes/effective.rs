@@ -1,5 +1,12 @@
 //! Serves a namespace's effective view: its own values on top of those it inherits. Read access to the namespace covers
 //! the inherited values too. Rendered views are shared through the `ViewCache`, unless they have a preview or failures.
+//!
+//! `Served` says which values the caller gets while a rollout withholds changes. A preview (`request=ID`) shows the
+//! view as if that open request were published. With `failures=true`, a value that comes from a failed change says so.
+//!
+//! Two log indexes describe a view. Its revision rises whenever a response may differ, even for a new role, and keys
+//! the cache. Its change index rises only with its values. Cursors carry it, so that no client combines pages from
+//! before and after a change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -58,6 +65,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .await?;
     let resolved = resolve(&app.reader.state().namespaces()).ok_or_else(not_found)?;
     let served = select_view(app, ctx, resolved.namespace())?;
+    // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can change
+    // meanwhile, so the read then starts again. The recursion ends because a pod gets only one such wait.
     if first_read::wait(app, ctx, resolved.namespace(), &served).await? {
         return Box::pin(read(app, ctx)).await;
     }
@@ -83,6 +92,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(response)
 }
 
+/// Returns the view that the caller's rollout gives them. `permanent=true` and previews instead get the published
+/// values without temporary changes, whatever a rollout withholds.
 fn select_view(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<Served, Problem> {
     if ctx.bool_parameter("permanent")? || ctx.parameter(preview::PARAMETER).is_some() {
         return Ok(Served::permanent(namespace));
@@ -112,6 +123,7 @@ pub(super) fn view_layers(view: &SnapshotView<'_>, namespace: &NamespacePath) ->
     access::inheritance_layers(view.namespaces(), namespace)
 }
 
+/// Responds with the effective value of one key. The caller must already be authorized.
 async fn read_value(
     app: &App,
     ctx: &RequestContext,
@@ -133,11 +145,13 @@ async fn read_value(
         }
         let layers = view_layers(gate.view, &target.namespace);
         let version = caller_view.read(gate.view, || gate.view.effective_version(&layers, &target.key))?;
+        // `mask` only flags the version if a schema makes its key secret. The value is left out later, if at all.
         Ok(Ok(version.map(|version| gate.mask(version))))
     });
 
     let Some(version) = found.await?? else {
-        // A canary that finds its key deleted has fetched the change too.
+        // `attempt` is above 0 if a rollout's stage has selected the caller. A canary that finds its key deleted has
+        // fetched the change too, and `read` records nothing after an error.
         if served.attempt > 0 {
             app.record_read(ctx, &key.namespace, ReadScope::Effective, served, read_point.index);
         }
@@ -152,7 +166,8 @@ async fn read_value(
     let schemas = app.deprecation_schemas(&key.namespace).await;
     let deprecated = schemas.key_rules(key.key.as_str()).deprecated;
 
-    // The digest is the same as before the key became a secret, when the response had the value.
+    // A masked secret never gets a 304. The digest is the same as before the key became a secret, so the client would
+    // keep an earlier response that has the value.
     let mut response = if !(masks_secrets && is_secret) && negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
     } else {
@@ -278,6 +293,7 @@ async fn read_view(
     let failures_for = ctx
         .bool_parameter(failures::PARAMETER)?
         .then(|| AuthenticatedCaller::clone(caller));
+    // The cache key names neither a request nor the caller's roles, so previews and failures bypass the cache.
     let is_shared = preview.is_none() && failures_for.is_none();
     let query = ViewQuery {
         namespace: namespace.clone(),
@@ -355,6 +371,7 @@ struct ViewQuery {
     /// The caller, if they ask for failures. What those name depends on their roles.
     failures_for: Option<AuthenticatedCaller>,
     format: ViewFormat,
+    /// The last key of the previous page.
     after: Option<ConfigKey>,
     budget: PageBudget,
 }
@@ -408,6 +425,7 @@ async fn load_and_render(
     let suffix = cursor::index_suffix(app.reader.state(), changed);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
 
+    // Keys are left over, and this format has no next page. Fail rather than return a part of the view.
     if next_cursor.is_some() && !view_format.is_paged() {
         let field = if view_format.is_plain { "plain" } else { "Accept" };
         return Err(view_too_large("JSON is paginated, unless it is plain").field(field));
@@ -444,6 +462,9 @@ async fn load_and_render(
 }
 
 /// Identifies a response that has secrets, by their versions instead of their values.
+///
+/// A plain value contributes its digest. A secret contributes only the namespace and log index of its version. Formats
+/// with metadata also show the origin and deprecation of every key, so those count too.
 fn masked_tag_input(
     versions: &[Version],
     failed: &BTreeMap<ConfigKey, FailureView>,
@@ -512,6 +533,9 @@ fn read_versions(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Vers
 }
 
 /// Where several keys want one name in `format`, puts the oldest first, so that it keeps the name.
+///
+/// In dotenv, `db.url` and `db-url` both become `db_url`; the order matters only for a partial file, since a complete
+/// one fails. In a plain document, the key `db` competes with the object that holds `db/url`.
 fn sort_contested(
     view: &SnapshotView<'_>,
     format: ViewFormat,

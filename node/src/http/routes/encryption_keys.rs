@@ -18,6 +18,7 @@ use crate::http::response::reply;
 use crate::secrets::SecretError;
 use crate::validate::{ValidationError, Validator};
 
+/// Lists the encryption keys that this node has loaded, and any others that values in the subtree still need.
 pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let scope = NamespacePath::parse(ctx.parameter("namespace").unwrap_or("/"));
     let scope = scope.map_err(|_| bad_parameter("namespace", "must be a path, such as /shop"))?;
@@ -38,11 +39,16 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
         reencrypting: pending.any(|it| matches!(it, Sweep::Reencryption(path) if overlaps(path))),
         ..EncryptionKeysView::default()
     };
+    // `fold` reads every table that has values, page by page, and passes each page to `count`.
     let counter = (app.validator().clone(), scope, view);
     let (_, _, view) = tables::fold(app, &Table::WITH_VALUES, counter, count).await?;
     reply::json_with_freshness(read_point, &view)
 }
 
+/// Adds the secret values among `rows` to the counts in `view`, if they are in the subtree `scope`.
+///
+/// A value counts for the key that encrypts it, and a key that is not loaded gets an item with `loaded` false. A value
+/// that a schema wants encrypted, but that is not, counts as `plain`.
 fn count(
     state: &SnapshotView<'_>,
     rows: Vec<Row>,
@@ -70,6 +76,7 @@ fn count(
     Ok(())
 }
 
+/// Starts re-encrypting a subtree. The leader does the work afterwards, and `list` says whether it is still going on.
 pub(crate) async fn reencrypt(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     ctx.authenticated()?;
     body::expect_json(ctx.headers())?;

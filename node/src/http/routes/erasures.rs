@@ -1,4 +1,10 @@
 //! Requests an erasure, lists the copies that it would remove, or finds the places that contain a text.
+//!
+//! An erasure removes something that should not have been stored, such as a password, from the history of a subtree.
+//! Its targets say what to remove. A copy is a stored row that has it, such as a version, request, draft or audit
+//! event. If an admin knows only the text, `search` finds the places that contain it, and returns them as targets.
+//!
+//! Nothing is erased here. `erase` opens a request, and the leader rewrites the rows once that is approved.
 
 use axum::body::Body;
 use confman_api::erasure::{BEYOND_REACH, CopyView, ErasureBody, ErasureSearchBody, ErasureSearchView, ErasureView};
@@ -22,6 +28,7 @@ use crate::validate::{Gate, ValidationError, Validator};
 
 const MAX_LISTED_COPIES: usize = 1_000;
 
+/// Opens the request for an erasure. With `dryRun=true`, it instead lists the copies that the erasure would find.
 pub(crate) async fn erase(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let caller = ctx.authenticated()?;
     let is_dry_run = ctx.bool_parameter("dryRun")?;
@@ -48,6 +55,7 @@ pub(crate) async fn erase(app: &App, ctx: &RequestContext, body: Body) -> Result
             view,
             erasure,
         };
+        // `fold` reads these tables page by page, and passes each page to `find_copies`.
         let search = tables::fold(app, &search.erasure.tables(), search, find_copies).await?;
         return reply::json(&search.view);
     }
@@ -59,6 +67,7 @@ pub(crate) async fn erase(app: &App, ctx: &RequestContext, body: Body) -> Result
     write::json_response(StatusCode::ACCEPTED, &view, result.index)
 }
 
+/// Evaluates `command` in the state machine without storing anything, and returns what it would erase.
 async fn plan(app: &App, command: Command) -> Result<Erasure, Problem> {
     app.read_barrier().await?;
     let validator = app.validator().clone();
@@ -80,9 +89,12 @@ struct Search {
     view: ErasureView,
 }
 
+/// Adds the copies among `rows` to the response, except those in namespaces that the caller may not read.
 fn find_copies(state: &SnapshotView<'_>, rows: Vec<Row>, search: &mut Search) -> Result<(), ValidationError> {
+    // `usage` tells which values are still in use. Those are not erased, and `kept` says why.
     let mut usage = Usage::new(state);
     for mut row in rows {
+        // This changes only the row in memory, so the text that would replace the erased one can be empty.
         let found = search.erasure.erase(&mut usage, &search.scope, &mut row, "")?;
         let may_read = |it: &NamespacePath| is_allowed(state.namespaces(), &search.caller, Action::ReadPublished, it);
         let Some(namespace) = found.namespace.filter(may_read) else {
@@ -113,6 +125,7 @@ pub(crate) async fn search(app: &App, ctx: &RequestContext, body: Body) -> Resul
     let bytes = body::read(ctx, body).await?;
     let ErasureSearchBody { namespace, text } = body::parse_request(&bytes)?;
     app.read_barrier().await?;
+    // This only checks that the caller is an admin of the namespace.
     write::begin_with_bytes(app, ctx, bytes, Action::Govern, &namespace).await?;
     let Some(text) = TextSearch::new(text) else {
         let (shortest, longest) = TextSearch::LENGTH.into_inner();

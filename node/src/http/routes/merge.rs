@@ -4,6 +4,9 @@
 //! version to `/api/v1/merge`, and gets a value with both changes, or the conflicts. Nothing is stored.
 //!
 //! The permanent value is the published one without temporary changes, which are those that expire.
+//!
+//! Three values take part: `before` is the base version's, `ours` is the edit, and `live` is what the edit is merged
+//! with.
 
 use axum::body::Body;
 use confman_api::diff::DiffView;
@@ -49,10 +52,13 @@ pub(crate) async fn merge(app: &App, ctx: &RequestContext, body: Body) -> Result
 /// secret or a deletion is never merged, so it is a `Conflict` as a whole if the value has permanently changed since.
 fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>) -> Result<MergeView, ReadError> {
     let (view, namespace, key) = (gate.view, &edit.namespace, &edit.key);
+    // The version with which the key has permanently changed since the base, if any. Temporary changes do not count.
     let later = superseding_version(view, namespace, key, edit.base_version)?;
     // Merge with the permanent value, unless the edit is based on the live one. This never adds a temporary value to an
     // edit. If the edit is based on a temporary change that has ended, the merge removes that change's lines.
     let mut target = History::new(view).top(namespace, key)?;
+    // A value can have two version numbers: `original` first wrote it, and `number` may be a copy that an undo or
+    // expiry has restored. An edit of either is based on the live value.
     if ![target.original, target.number].contains(&edit.base_version) {
         target = permanent_layer(view, namespace, key)?;
     }
@@ -66,10 +72,12 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
     let is_secret = gate.is_secret_key(namespace, key) || gate.has_secrets(base.iter().chain(&last));
     let [before, live] = [&base, &last].map(|version| version.as_ref()?.value.as_ref());
     let is_current = is_base_known && before.map(ConfigValue::digest) == live.map(ConfigValue::digest);
+    // There is nothing to merge if the value is unchanged, if it is secret, or if either side has no value.
     let sides = ours.zip(live).filter(|_| !is_current && !is_secret);
     let merged = sides.and_then(|(ours, live)| crate::merge::merge(key, before, ours, live));
 
-    // Only a permanent change can conflict.
+    // Only a permanent change can conflict, and one must be assumed if the base is no longer stored. Without one, a
+    // merge that has conflicts is dropped, and the edit counts as current.
     let may_conflict = later.is_some() || !is_base_known;
     let merged = merged.filter(|merged| may_conflict || merged.conflicts.is_empty());
     let (outcome, conflicts) = match &merged {
@@ -80,6 +88,7 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
         Some(merged) => (MergeOutcome::Conflict, merged.conflicts.clone()),
     };
 
+    // The response names the request and the author of the version that came in between.
     let winner = view.version(namespace, key, later.unwrap_or(target.number))?;
     let id = winner.as_ref().and_then(|version| version.request_id.clone());
     let request = id.as_ref().map(|id| view.request(id)).transpose()?.flatten();

@@ -1,5 +1,8 @@
 //! Reads and writes config namespaces. Viewers read and admins write; a change that loosens governance becomes a
 //! publish request.
+//!
+//! A subresource is one part of the settings, addressed by a suffix as in `/api/v1/namespaces/shop:roles`. Writing one
+//! replaces that part in the stored settings, and proposes them as a whole. A namespace's revision is its `ETag`.
 
 mod obstacles;
 mod subresource;
@@ -56,6 +59,7 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let limit = ctx.page_limit()?;
     let after = cursor::decode(ctx)?;
     let actor = ctx.authenticated()?;
+    // Any caller may list, and gets only the namespaces that they may read.
     let read_point = app.wait_for_consistency(ctx, |_| true).await?;
     let (namespaces, subtrees) = app.readable_subtrees(actor);
     let is_later = |path: &&NamespacePath| after.as_deref().is_none_or(|after| path.as_str() > after);
@@ -94,6 +98,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let actor = ctx.authenticated()?;
     let check = |namespaces: &Namespaces| {
         let is_viewer = |viewed: &NamespacePath| is_allowed(namespaces, actor, Action::ReadPublished, viewed);
+        // A schema also applies to the namespaces that inherit from this one. Their viewers may therefore read
+        // `:schema` without a role here.
         if subresource == Subresource::Schema
             && !is_viewer(&path)
             && app
@@ -112,6 +118,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let namespaces = app.reader.state().namespaces();
     check(&namespaces)?;
     let namespace = namespaces.get(&path).ok_or_else(not_found)?;
+    // Only the response with all settings has warnings. These need stored rows, so they are found on a blocking thread.
     let stored_warnings = if subresource == Subresource::Whole {
         let caller = actor.clone();
         let validator = app.validator().clone();
@@ -131,6 +138,7 @@ pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     let bytes = body::read(ctx, body).await?;
     let CreateNamespaceBody { path, settings } = body::decode_request(ctx, &bytes)?;
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &path).await?;
+    // Expecting revision 0 makes the write fail if the namespace exists.
     let result = propose_put_namespace(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));
     let mut response = respond_to_write(app, ctx, &path, result, StatusCode::CREATED, Vec::new()).await?;
@@ -141,6 +149,8 @@ pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
 }
 
 /// Creates or replaces a namespace, or replaces one of its subresources.
+///
+/// With `dryRun=true`, which only `:schema` and `:roles` support, it stores nothing and reports the consequences.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     let expected = negotiate::expected_revision(ctx.headers())?;
@@ -165,8 +175,11 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         }
     };
 
+    // Warn of the approved standby changes that these settings would return to review or forbid. That compares the new
+    // settings with the stored ones, so it must come before the write.
     let disarmed = warnings::disarmed_standby_changes(app, ctx.authenticated()?, &path, &settings).await?;
     if dry_run && subresource == Subresource::Roles {
+        // Both dry runs respond with a `SchemaReport`. Roles invalidate no value, so only its warnings are set.
         return reply::json(&SchemaReport {
             live: Vec::new(),
             requests: Vec::new(),
@@ -187,6 +200,9 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
 }
 
 /// Reports a referenced schema that the caller may not read as missing, as the state machine does for a real write.
+///
+/// A dry run skips the state machine, and its violations could otherwise reveal another team's schema. Only a newly
+/// written or newly bound schema is checked, with the stored schemas that it references.
 fn check_may_read_schema(
     app: &App,
     ctx: &RequestContext,
@@ -224,7 +240,9 @@ async fn propose_put_namespace(
     mut settings: NamespaceSettings,
     expected_revision: Option<u64>,
 ) -> Result<AcceptedWrite, Problem> {
+    // The key patterns of approver rules may be written with slashes, but must enter the log as keys are stored.
     settings.governance.review_rules.normalize_patterns();
+    // At earlier cluster versions, an omitted `requireApproval` means true and an omitted `minApprovers` means 1.
     let settings = if app.reader.state().cluster_version() < Feature::ComposableSettings.version() {
         settings.with_explicit_defaults()
     } else {

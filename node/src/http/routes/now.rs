@@ -7,6 +7,9 @@
 //! To find an item's action, `ActionFinder` rehearses commands: it tries them against the state machine without storing
 //! anything. That is expensive and clients poll this route, so the rehearsals are limited, and an item may have no
 //! action.
+//!
+//! A ledger is a rollout's record of its unfinished changes, and `owner` is the namespace that has the rollout. The
+//! inbox is the list of requests that wait for the caller.
 
 mod standby;
 mod undone;
@@ -135,6 +138,8 @@ impl Collector<'_, '_> {
         Ok(true)
     }
 
+    /// Adds an item for each unfinished change. If there are too many, failed changes are kept first, then running
+    /// ones, and of each kind the newest.
     fn add_rollouts(&mut self) -> Result<(), ReadError> {
         let view = self.view;
         let mut entries = Vec::new();
@@ -162,7 +167,8 @@ impl Collector<'_, '_> {
         Ok(())
     }
 
-    /// If a change is pending, its own item says that the rollout is blocked.
+    /// Adds the blocked rollouts that have no queued or running change. If there is one, its own item says that the
+    /// rollout is blocked.
     fn add_idle_blocked_rollouts(&mut self) {
         let mut items = Vec::new();
         for owner in self.subtrees.namespaces(self.view.namespaces()) {
@@ -208,6 +214,8 @@ impl Collector<'_, '_> {
         } else {
             NowKind::Rollout
         };
+        // The request belongs to the namespace of the change, and the stage and its message to `owner`. Each is shown
+        // only to those who may read there.
         let id = change.request_id.as_ref().filter(|_| self.may_read(&change.namespace));
         let mut item = match id.map(|id| self.view.request(id)).transpose()?.flatten() {
             Some(request) => request_item(kind, &request),
@@ -236,6 +244,8 @@ impl Collector<'_, '_> {
         let is_rehearsed = self.within_allowance(kind, &change.namespace, |collector| {
             collector.add_action(&mut item, owner, rollout, change, fix)
         })?;
+        // No rehearsals are left, so offer only an undo or revert that was already found for the same request in
+        // another rollout. As in `add_action`, a change that has a fix gets neither.
         if !is_rehearsed && fix.is_none() {
             item.action = self.finder.known_way_back(change);
             if needs_promotion(owner, rollout, change) && self.may_read(&owner.path) {
@@ -258,6 +268,7 @@ impl Collector<'_, '_> {
         fix: Option<&WithheldChange>,
     ) -> Result<(), ReadError> {
         if needs_promotion(owner, rollout, change) {
+            // `way_forward` offers a promotion, or a retry if the change has failed.
             let promotion = self.finder.way_forward(self.view, owner, change)?;
             item.action = promotion.filter(|promotion| promotion.needs == ActionNeeds::Nobody);
         }
@@ -281,6 +292,8 @@ impl Collector<'_, '_> {
         Ok(())
     }
 
+    /// Adds the published requests that have yet to expire, including active switches, each with its undo as the
+    /// action.
     fn add_temporary_changes(&mut self) -> Result<(), ReadError> {
         let view = self.view;
         let mut items = Vec::new();
@@ -302,7 +315,8 @@ impl Collector<'_, '_> {
         let mut history = PageHistory::new(view);
         let mut switches = BTreeMap::new();
         for (id, mut item) in self.limit(items) {
-            // Requests can be large, so each is read again rather than kept.
+            // Requests can be large, so each is read again rather than kept. One is left out if no reader has any of
+            // its values, or can get one back when a later change ends.
             if let Some(request) = view.request(&id)?
                 && history.can_be_served(&request)?
             {
@@ -320,6 +334,7 @@ impl Collector<'_, '_> {
                     item.action = collector.finder.undo(view, &request)?;
                     Ok(())
                 })?;
+                // People rely on an active switch, so it is in doubt whichever change the rollout is blocked on.
                 if item.kind == NowKind::Switch
                     && let Some(blocked) = delivery::find_blocked(view, &self.finder.caller, &item.namespace, |_| true)
                 {
@@ -331,6 +346,7 @@ impl Collector<'_, '_> {
         Ok(())
     }
 
+    /// Adds the caller's inbox, each request with the decision that it waits for.
     fn add_reviews(&mut self) -> Result<(), ReadError> {
         let caller = &self.finder.caller;
         let inbox = read_inbox(self.view, caller, MAX_ITEMS)?;
@@ -340,6 +356,10 @@ impl Collector<'_, '_> {
                 continue;
             };
             let is_root_admin = || is_allowed(self.view.namespaces(), caller, Action::Govern, &request.namespace);
+            // A request from `recover-admins` needs no approval, and takes effect after a wait unless a root admin
+            // rejects it. An approved request needs only publishing, unless it waits for a schedule or freeze. Any
+            // other request is offered for approval, with the number of reviewers who would still be needed after the
+            // caller.
             let action = if request.is_admin_recovery() && is_root_admin() {
                 offer(ActionKind::Reject, &request)
             } else if request.state == RequestState::Approved && listed.waiting.is_none() {
@@ -385,6 +405,7 @@ fn needs_promotion(owner: &ConfigNamespace, rollout: &Rollout, change: &Withheld
     // The operator moves only the rollouts of `ConfigNamespace` objects.
     let has_operator = owner.claim.is_some();
     if change.is_running() {
+        // `promotion` is set once the first of the two people that it takes to skip a soak has promoted.
         return !has_operator || rollout.promotion.is_some() || is_in_manual_stage(owner, rollout);
     }
     // A correction that keeps a part of a failed change does not start until a reviewer promotes it.
@@ -392,6 +413,7 @@ fn needs_promotion(owner: &ConfigNamespace, rollout: &Rollout, change: &Withheld
         .changes
         .iter()
         .any(|earlier| earlier.has_failed() && change.corrects.contains(&earlier.index));
+    // `hidden_by` lists the temporary changes that hide its values, which a stage would therefore not test.
     change.state == HeldState::Queued && change.hidden_by.is_empty() && (!has_operator || keeps_failed_part)
 }
 

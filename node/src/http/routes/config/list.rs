@@ -1,5 +1,9 @@
 //! Lists the live keys of a namespace, and optionally of its descendants, in pages that are limited by item count and
 //! size.
+//!
+//! Each page is read from the state at its own time. A change set or deploy that is published between two pages could
+//! thus appear only in part. So the cursor carries the log index of its page, and the next page is a 409 if that may
+//! have happened.
 
 use std::ops::Bound;
 
@@ -43,10 +47,12 @@ const MAX_AUDIT_PAGES: usize = 100;
 /// The parameters of one request to list keys.
 struct KeyListQuery {
     caller: AuthenticatedCaller,
+    /// The caller as a reader that rollouts apply to, or `None` if they get the published values, as a person does.
     application: Option<Application>,
     namespace: NamespacePath,
     start: ListPosition,
     recursive: bool,
+    /// Whether a value that comes from a failed change says so.
     with_failures: bool,
     /// The decryption keys, if the request asks for values.
     secrets: Option<Secrets>,
@@ -146,6 +152,7 @@ impl KeyListQuery {
     /// previous page ended, so that the listing could show only part of the set. Pages are ordered by namespace, so no
     /// other namespace spans the two pages. Single-key changes are ignored.
     fn has_change_set_since(&self, view: &SnapshotView<'_>, since: u64) -> Result<bool, ReadError> {
+        // Without a key, this page starts a new namespace, so none is split.
         let Some(namespace) = self.start.key.as_ref().map(|_| &self.start.namespace) else {
             return Ok(false);
         };
@@ -161,9 +168,11 @@ impl KeyListQuery {
             walk: 1000,
         };
 
+        // A rollout has switched the caller's view, which can change many keys without publishing anything.
         if self.served(view, namespace).switched_at > since {
             return Ok(true);
         }
+        // No value of the namespace has changed, so the audit log need not be searched.
         if view.content_revision(namespace)? <= since {
             return Ok(false);
         }
@@ -193,6 +202,8 @@ impl KeyListQuery {
     }
 
     /// Serializes one page of live versions from a single state, ordered by namespace and key.
+    ///
+    /// The outer error is a failure to read the state, and the inner one a failure to decrypt or write an item.
     fn serialize_page(&self, gate: &Gate<'_, '_>, limit: usize) -> Result<Result<PartialPage, Problem>, ReadError> {
         let mut body = b"{\"items\":[".to_vec();
         let mut written = Ok(());
@@ -263,11 +274,13 @@ impl KeyListQuery {
         Served::for_reader(view.namespaces(), self.application.as_ref(), namespace)
     }
 
+    /// Iterates over the namespaces that remain to be listed and that the caller may read, ordered by path.
     fn visible_namespaces<'n>(&'n self, namespaces: &'n Namespaces) -> impl Iterator<Item = &'n NamespacePath> {
         let root = &self.namespace;
         let start = &self.start.namespace;
         let own = namespaces.get_key_value(root).filter(|_| start <= root);
         let prefix = descendant_prefix(root);
+        // Descendants are a range of their own, because `/shop-eu` sorts between `/shop` and `/shop/eu`.
         let first_below = if start.as_str() > prefix.as_str() {
             Bound::Included(start.as_str())
         } else {

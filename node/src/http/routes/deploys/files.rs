@@ -3,6 +3,9 @@
 //! A deploy's files are the changed entries of a `ConfigMap`. The namespace's `DeployScopes` say which keys each
 //! `ConfigMap` may change, and with which prefix. Each file is compared with its `DeployBase`, the key's last good
 //! permanent value, and left out if it equals that and no other change of the key is under way.
+//!
+//! A change is unfinished while it is temporary, or a rollout is still delivering it. A file's `before` is the digest
+//! of the file into which the operator merged the edit. `is_applied` says that the pods have the files already.
 
 use std::collections::BTreeMap;
 
@@ -31,6 +34,7 @@ pub(super) struct Plan {
 }
 
 impl Plan {
+    /// Builds the command for `request`. Fails if a file is a secret, or cannot be turned into a key and a value.
     pub(super) fn new(
         validator: &Validator,
         view: &SnapshotView<'_>,
@@ -45,6 +49,7 @@ impl Plan {
                 user: request.user.clone(),
                 changes: BTreeMap::new(),
                 is_applied: request.is_applied,
+                // This is left out until the cluster version supports staged deploys.
                 has_other_readers: view
                     .has(Feature::StagedDeploys)?
                     .then_some(request.has_other_readers)
@@ -66,6 +71,7 @@ impl Plan {
 
         let keys = FileKeys::load(view, namespace, scope.prefix())?;
         let lineage = lineage(view.namespaces(), namespace);
+        // These are the changes that rollouts keep out of the `ConfigMap`s so far. They are not part of a key's base.
         let withheld = withheld_from_config_maps(&lineage);
         let schemas = validator.schema_set_in(view, namespace)?;
 
@@ -77,6 +83,7 @@ impl Plan {
                 .map(|content| to_value(name, content))
                 .transpose()?;
 
+            // A key outside the scope enters the command unchecked, so that the state machine refuses the deploy.
             if scope.covers(&key) {
                 let base = DeployBase::load(view, &withheld, namespace, &key)?;
                 if base.is_secret || schemas.key_rules(key.as_str()).is_masked() {
@@ -94,10 +101,12 @@ impl Plan {
                     plan.obstacle = plan.obstacle.or_else(|| base.find_obstacle(&key, before));
                 }
 
+                // A file has no type, and the text `8080` or `true` is also how a number or boolean is rendered.
                 if let Some(text) = &value
                     && let Some(typed) = file.content.as_ref().and_then(to_typed_value)
                 {
-                    // The schema decides whether `8080` is a number. If it allows both, the key keeps its kind.
+                    // The form with fewer schema violations wins. If they are equal, a key that held no text stays
+                    // typed.
                     let as_text = validator.preview_violations_in(view, namespace, &key, text)?.len();
                     let as_typed = validator.preview_violations_in(view, namespace, &key, &typed)?.len();
                     let was_typed = base.value.is_some_and(|old| old.json_string().is_none());
@@ -117,6 +126,7 @@ impl Plan {
 /// The keys behind the names of files. `db__url` can stand for the key `db:url`.
 struct FileKeys {
     prefix: String,
+    /// The live keys that start with `prefix`, by their file name.
     live: BTreeMap<String, Vec<ConfigKey>>,
 }
 
@@ -131,6 +141,7 @@ impl FileKeys {
         Ok(Self { prefix, live })
     }
 
+    /// Returns the live key that is rendered as the file `name`, or else a new key of that name after the prefix.
     fn find(&self, name: &str) -> Result<ConfigKey, Rejection> {
         match self.live.get(name).map(Vec::as_slice) {
             Some([key]) => Ok(key.clone()),
@@ -138,6 +149,7 @@ impl FileKeys {
                 name,
                 "several keys have this file name; delete all but one",
             )),
+            // A new key must be rendered under exactly this name again.
             None if file_name(name).as_deref() != Some(name) => {
                 Err(invalid_file(name, "no key can have this file name; rename it"))
             }
