@@ -126,16 +126,22 @@ impl Bootstrap {
             self.check_token(&body.token).await?;
             self.validate_member_list(&body.members)?;
             let raft_started = self.is_raft_initialised().await?;
+            // An earlier attempt has started Raft, but failed before it wrote the cluster record.
             if raft_started {
                 self.check_same_members(&body.members)?;
             }
             let (members, version) = self.discover_members(&body, raft_started).await?;
 
+            // `version` is the highest cluster version that all members support. The defaults of a new cluster, such as
+            // the identity preset, are filled in only if the members are newer than the first version.
             if version > FIRST_VERSION {
                 body.identity = body.identity.with_defaults();
             }
+            // The command can name a version only from 3 on. With `None`, the cluster starts at the lowest version that
+            // its settings need.
             initial_version = (version >= EFFECTIVE_VIEWS_VERSION).then_some(version);
 
+            // Refuse settings that some member is too old for now, before the volumes stop being empty.
             let needed = body
                 .identity
                 .min_cluster_version()
@@ -328,6 +334,11 @@ impl Bootstrap {
 
 #[tonic::async_trait]
 impl super::service::bootstrap_server::Bootstrap for Bootstrap {
+    /// Describes this node to a caller that need not be a member.
+    ///
+    /// Bootstrap uses `empty` and `same_token`, and the leader uses `empty` and `voted_for` to decide whether this node
+    /// may join. A starting member compares `matched_index` and `kept_index`, which say how much of the log it is known
+    /// to have had, with its own log (`log_integrity`).
     async fn hello(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         let request: HelloRequest = request.into_inner().into_message()?;
         let unavailable = |problem: Problem| Status::unavailable(problem.detail);

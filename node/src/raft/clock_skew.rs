@@ -39,8 +39,11 @@ pub struct CheckedClock {
 struct Inner {
     /// The last successful comparison; `None` if the clock is wrong or was never compared.
     verified_at: Mutex<Option<Comparison>>,
+    /// Notices when this node's wall clock jumps ahead of the machine's uptime.
     own_jumps: Mutex<JumpDetector>,
+    /// Notices the same for the median of all voters' clocks.
     median_jumps: Mutex<JumpDetector>,
+    /// Asks `run_skew_checks` for a comparison before its interval is over.
     recheck: Notify,
 }
 
@@ -48,7 +51,7 @@ struct Inner {
 struct Comparison {
     wall_time: Timestamp,
     at: Instant,
-    /// How much of `wall_time` comes from a jump that is not believed yet.
+    /// How much of `wall_time` comes from a jump that has not lasted five minutes yet. Timestamps leave that much out.
     doubted_ms: i64,
 }
 
@@ -56,6 +59,8 @@ impl Comparison {
     /// Returns the time for a change when the wall clock shows `now`, or `None` if that needs a new comparison.
     fn time_at(self, now: Timestamp) -> Option<Timestamp> {
         let elapsed = self.at.elapsed();
+        // Normally the wall clock is used, unless it has run ahead of the monotonic clock since the comparison. While a
+        // jump is doubted, the time instead continues from before the jump, at the pace of the monotonic clock.
         if self.doubted_ms == 0 {
             return (time_ahead(now, self.wall_time) <= elapsed + MAX_JUMP).then_some(now);
         }
@@ -115,7 +120,8 @@ impl CheckedClock {
         let reference = median(now, others.values());
         let skew = time_ahead(now, reference);
         let is_in_sync = |time| time_ahead(time, reference) <= MAX_SKEW;
-        // A clock that jumps to the time that the others have had all along was corrected.
+        // A clock that jumps to the time that the others have had all along was corrected. A jump is therefore doubted
+        // only as far as the median has jumped too.
         let uptime = uptime_ms();
         let own_jump = self.inner.own_jumps.lock().doubted_ms(now, uptime);
         let doubted_ms = own_jump.min(self.inner.median_jumps.lock().doubted_ms(reference, uptime));

@@ -3,6 +3,10 @@
 //! The leader periodically collects the state hash that each voter recorded at the last checkpoint, and writes the
 //! majority's hash to the log. Any replica with a different hash stops, even the leader: its state is corrupt or a rule
 //! was not deterministic, so it must not serve reads.
+//!
+//! Each `CompareReplicas` entry does two things. It makes every replica hash its state at that entry, which is a
+//! checkpoint, and it carries the agreed hash of the previous checkpoint. A write is therefore confirmed only by the
+//! second entry after it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -55,6 +59,7 @@ pub async fn run(
         }
 
         let own = reporter.local_report();
+        // An idle cluster gets no further entries once its last write is confirmed.
         let has_new_writes = own.last_applied_index > own.checkpoint_index;
         if !has_new_writes && !is_unconfirmed {
             continue;
@@ -64,6 +69,7 @@ pub async fn run(
         if !has_majority_at_checkpoint(&own, &others) {
             continue;
         }
+        // Without an agreed hash, as in the first check, the entry only takes a new checkpoint.
         let agreed = majority_checkpoint(&own, &others);
         // Do not start another check: it would overwrite the hashes that show the divergence.
         if agreed.is_none() && has_diverged(&own, &others) {
@@ -77,6 +83,7 @@ pub async fn run(
 
         let comparison = CompareReplicas {
             agreed,
+            // The entry also records how much of the log each voter has, so that a later loss of it is noticed.
             kept: reporter.acked_indexes(&state),
         };
         match proposer.propose_as_leader(Command::CompareReplicas(comparison)).await {

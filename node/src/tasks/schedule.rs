@@ -60,6 +60,7 @@ const MAX_CONCURRENT_NAMESPACES: usize = 64;
 struct Recount {
     at: Instant,
     time: Timestamp,
+    /// The last applied log entry. While it stays the same, nothing has been written.
     position: LogPosition,
     rules_revision: Digest,
 }
@@ -102,6 +103,7 @@ impl WaitingRequest {
 
     fn needs_recount(&self, current: &Recount) -> bool {
         let Some(last) = &self.counted else { return true };
+        // `available_until` is when a standby change can no longer be activated. Passing it needs no write.
         let has_lapsed = self.available_until.is_some_and(|end| end <= current.time);
         let interval = if last.position == current.position && !has_lapsed {
             IDLE_INTERVAL
@@ -118,6 +120,7 @@ impl WaitingRequest {
 
 #[derive(Default)]
 struct Schedule {
+    /// The approved requests that are not published yet, including standby changes.
     waiting: BTreeMap<RequestId, WaitingRequest>,
     expiries: Expiries,
     /// The log position at which both were last read.
@@ -156,6 +159,7 @@ impl Schedule {
         let mut due = BTreeMap::<_, Vec<_>>::new();
         for (id, waiting) in self.waiting.iter_mut().filter(|(_, waiting)| !waiting.is_manual) {
             let lineage = lineage(view.namespaces(), &waiting.namespace);
+            // This first test uses only cached fields, so that a request that must clearly wait is not loaded.
             let freezing = if waiting.waits_for_freeze { &*lineage } else { &[] };
             let is_held = Hold::find(waiting.publish_at, freezing, time).is_some();
             if waiting.retry_at > Some(instant) || is_held {
@@ -224,6 +228,8 @@ impl Schedule {
         let mut unapproved = Vec::new();
         for (id, waiting) in self.next_to_count(&current) {
             (waiting.counted, waiting.last_turn) = (Some(current), Some(Instant::now()));
+            // A standby change is proposed whenever the step would alter its record, as when it can no longer be
+            // activated.
             if let Some(request) = rehearse(validator, id)?
                 && (request.state == RequestState::PendingReview
                     || (waiting.is_standby && validator.state.get_request(id)?.as_ref() != Some(&request)))
@@ -239,6 +245,8 @@ impl Schedule {
         Ok(unapproved)
     }
 
+    /// Returns the requests that need a step: expiries, due publications, and those that a recount has changed. Each
+    /// inner list is proposed in order, and the lists run concurrently.
     fn requests_to_propose(&mut self, validator: &Validator) -> Result<Vec<Vec<RequestId>>, ReadError> {
         let position = Some(validator.applied_position());
         if self.refreshed_at != position {
@@ -251,6 +259,7 @@ impl Schedule {
         Ok(requests)
     }
 
+    /// Runs one check. The schedule is passed by value, because choosing the requests moves it to a blocking thread.
     async fn publish_due(mut self, validator: &Validator, proposer: &Proposer) -> Self {
         let validator = validator.clone();
         let reading = tokio::task::spawn_blocking(move || (self.requests_to_propose(&validator), self));
@@ -323,6 +332,7 @@ async fn publish_in_order(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<
                 continue;
             }
             Ok(Ok(_)) => continue,
+            // The state has changed since the leader's validation, or no write is possible now.
             Ok(Err(Rejection::VerdictOutdated)) | Err(ProposeError::NoLeader | ProposeError::Overloaded) => break,
             Ok(Err(rejection)) => rejection.to_string(),
             Err(error) => error.to_string(),

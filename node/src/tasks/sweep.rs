@@ -105,6 +105,7 @@ impl Sweeper {
         stop.run_until_cancelled(Box::pin(lead)).await;
     }
 
+    /// Works through the replicated list of unfinished sweeps, as far as `is_wanted` selects them. Never returns.
     async fn run_pending(&self, is_wanted: fn(&Sweep) -> bool) {
         let mut swept = BTreeMap::new();
         loop {
@@ -214,6 +215,7 @@ impl Sweeper {
         }
     }
 
+    /// Starts the purge of what retention has removed, at the earliest a day after the last purge.
     async fn purge_after_retention(&self) -> Result<(), SweepError> {
         let Some(cluster) = self.validator.state.cluster() else {
             return Ok(());
@@ -241,6 +243,7 @@ impl Sweeper {
         Ok(if let Outcome::Swept { rows } = outcome { rows } else { 0 })
     }
 
+    /// Walks once through the tables, page by page, and proposes a step for each page that has rows to change.
     async fn pass(&self, sweep: &Sweep) -> Result<Totals, SweepError> {
         let (selector, mut totals) = (Arc::new(self.selector(sweep)?), Totals::default());
         let tables = match &*selector {
@@ -262,6 +265,7 @@ impl Sweeper {
                 let select = move |view: &SnapshotView<'_>, rows| selector.select(&validator, view, rows, step);
                 let ((step, skipped), next) = read_page(&self.validator.state, (table, after.clone()), select).await?;
 
+                // `step` only names the rows. The state machine changes them, and reports how many it has.
                 let changed = if step.rows.is_empty() {
                     0
                 } else {
@@ -281,6 +285,7 @@ impl Sweeper {
                 totals.changed += changed;
                 // A step is bounded, so the page is read again until it needs none.
                 if changed == 0 {
+                    // Counted only on the last reading of a page, so that no row counts twice.
                     totals.skipped += skipped;
                     let Some(next) = next else { break };
                     after = Some(next);
@@ -332,10 +337,14 @@ impl Selector {
         mut step: SweepRows,
     ) -> Result<(SweepRows, u64), ValidationError> {
         let (mut usage, mut skipped, time) = (Usage::new(view), 0, now());
+        // `row` is a copy, which is changed only to find out whether the sweep would change it. A re-encryption also
+        // yields `envelopes`, the new ciphertexts, which the step carries to the other members.
         for mut row in rows {
             let (id, mut envelopes) = (row.id(), Vec::new());
             let (is_selected, is_skipped) = match self {
                 Self::Erasure(scope, erasure) => {
+                    // The marker for erased texts is empty, since the copy is discarded. A row counts as skipped if it
+                    // must keep the value, unless it is outside the erasure's scope.
                     let found = erasure.erase(&mut usage, scope, &mut row, "")?;
                     (found.is_changed, !found.is_outside && found.kept.is_some())
                 }

@@ -59,6 +59,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         app.reader.state().namespace(namespace).ok_or_else(not_found)?;
     }
 
+    // While it waits for a parse permit, the request gives up its slot among the node's concurrent requests.
     let permit = ctx.without_slot(async {
         let permit = timeout(
             limits::LEADER_WAIT_TIMEOUT.duration(),
@@ -90,6 +91,9 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     Ok(response)
 }
 
+/// Turns the parsed file into the changes of a request. With a `namespace`, they are fitted to its live values.
+///
+/// `gate` holds the snapshot, and tells which values are secret.
 fn parsed_view(
     gate: &Gate<'_, '_>,
     namespace: Option<&NamespacePath>,
@@ -97,6 +101,8 @@ fn parsed_view(
 ) -> Result<ParsedView, ReadError> {
     let state = gate.view;
     if let Some(namespace) = namespace {
+        // A placeholder is dummy text where a credential could be. It must not overwrite a real credential, so
+        // `keep_live_credentials` leaves such a key out, and returns a warning.
         let (layers, mut live) = (super::effective::view_layers(state, namespace), BTreeMap::new());
         for key in &imported.placeholders {
             live.extend(
@@ -129,6 +135,7 @@ fn parsed_view(
                 .is_ok_and(|live| live.is_some_and(is_plain))
         };
 
+        // A list in the file replaces the live list as a whole. `deleted` has the live keys that this removes.
         let (deleted, messages) = imported.replace_lists(&own_keys, is_secret);
         changes.extend(
             deleted

@@ -2,6 +2,12 @@
 //! handler.
 //!
 //! The steps around a wait are boxed, so that they take no memory during it.
+//!
+//! For example, a client whose last response had `Confman-Index: 42` reads again with `index=42` and `wait`. The
+//! handler runs as soon as the values that this client gets have changed after log index 42, or else it gets a 304.
+//!
+//! A rollout can change what an application gets although nothing is published, as when a stage selects its pod. That
+//! is called a switch, and ends the wait too. A change that a rollout withholds from the application does not.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -109,6 +115,7 @@ fn wait_after_index<'a>(
     index: &str,
 ) -> Result<Wait<'a>, Problem> {
     let deadline = Instant::now() + wait;
+    // `parse_position` also accepts the `INDEX.SEQ` of a stream's event. A plain index has `seq == u32::MAX`.
     let position = parse_position(index).filter(|position| position.seq == u32::MAX);
     let after = position.ok_or_else(|| bad_parameter("index", "must be a log index"))?;
     reject_parameters(ctx, &["version", "cursor", "request"], "cannot be waited for")?;
@@ -127,15 +134,20 @@ async fn wait_for_own_change(
     deadline: Instant,
 ) -> Result<Option<Response<Body>>, Problem> {
     let recursive = ctx.bool_parameter("recursive")?;
+    // Without a target that the caller may read, the handler runs at once and produces the error.
     let Some(target) = resolve_or_catch_up(app, || config::resolve_poll_target(app, ctx)).await? else {
         return Ok(None);
     };
     let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
+    // Until the guard is dropped, the connection counts against the watch limit instead of the connection limit.
     let _parked = ctx.park_connection();
+    // If this node cannot resume from `after`, changes may have been missed, so the client gets the current values.
     let WatchStart::After(position) = Box::pin(resolve_start(app, Some(after))).await? else {
         return Ok(None);
     };
     let (scope, filter) = watch_selection(ctx, target, recursive);
+    // `served` is the view that a rollout gives this caller. `staged` hides the changes that are withheld from the
+    // caller, and reports switches.
     let served = Served::find(app, ctx, &scope.namespace);
     let mut staged = StagedWatch::new(Application::of_request(app, ctx), filter, position.index);
     let mut watcher = app.feed.watch(permit, scope, staged.feed_filter(), position);
@@ -172,8 +184,11 @@ async fn wait_for_view_change(
     let WatchStart::After(position) = Box::pin(resolve_start(app, Some(after))).await? else {
         return Ok(None);
     };
+    // The listener wakes for any change in the namespace or an ancestor. The loop decides whether it matters.
     let mut listener = Listener::new(app.feed.clone(), permit, &namespace);
     let first_lineage = lineage(&app.reader.state().namespaces(), &namespace);
+    // The loop sees only schema changes from now on. For the time since `after`, any change of a namespace that has a
+    // schema counts, because its revision does not tell which setting has changed.
     let may_have_new_schema =
         |it: &ConfigNamespace| it.settings.governance.schema.is_some() && it.revision > position.index;
     if schema_lineage(iter_lineage(&first_lineage)).any(may_have_new_schema) {
@@ -183,12 +198,15 @@ async fn wait_for_view_change(
         // Read the applied index first, so that a 304 never claims entries that the change index does not cover.
         let applied = app.reader.state().applied_position().map_or(0, |applied| applied.index);
         let served = Served::find(app, ctx, &namespace);
+        // The wait ends if the view's values have changed or a rollout has switched them, if the path no longer names
+        // this namespace or the caller has lost access, or if a schema has changed.
         if served.adjust(Box::pin(current_index(app, &namespace)).await?).changed > position.index
             || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace)
             || !schemas(&first_lineage).eq(schemas(&lineage(&app.reader.state().namespaces(), &namespace)))
         {
             return Ok(None);
         }
+        // The time is up, or the feed has closed.
         if timeout_at(deadline, listener.changed()).await != Ok(true) {
             app.record_read(ctx, &namespace, ReadScope::Effective, &served, applied);
             return unchanged_response(app, applied.max(position.index)).await.map(Some);
@@ -255,6 +273,7 @@ async fn wait_for_change(
                 return WaitOutcome::Changed;
             }
             WatcherEvent::Change(_) => {}
+            // `Woken` has no change to deliver, but the caller's roles may have changed.
             WatcherEvent::Woken if may_read(&watcher.scope().namespace) => {}
             WatcherEvent::Woken => return WaitOutcome::Changed,
             WatcherEvent::Closed(_) => return WaitOutcome::Closed,

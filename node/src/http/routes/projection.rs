@@ -1,4 +1,8 @@
 //! Serves the operator a namespace's status, and its published values rendered as the files of a `ConfigMap`.
+//!
+//! The operator reads a projection in two ways. Without `revision`, it gets the published values, less what an
+//! ancestor's rollout withholds. With the `revision` of the namespace's own rollout, it gets the values for one stage:
+//! the last good ones, plus the changes whose log indexes it lists in `changes`.
 
 mod folder;
 mod legacy;
@@ -47,7 +51,7 @@ use crate::time::now;
 use crate::validate::{ValidationError, is_withheld_from_projection, projection_layout};
 
 /// Returns the published values of a namespace that has a projection, in a linearizable read. With `revision`, returns
-/// what a stage of its rollout gets, or null if that has moved.
+/// what a stage of its rollout gets, or null if the rollout now has another revision.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = namespace_parameter(ctx)?;
     let format = ctx.parameter("format").and_then(ProjectionFormat::parse);
@@ -56,6 +60,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         bad_parameter("format", "must name a format").limit(format!("one of: {allowed}"))
     })?;
     let is_effective = ctx.bool_parameter("effective")?;
+    // With a folder, only the keys below that prefix are rendered, under their names within the folder.
     let folder = ctx
         .parameter("folder")
         .map(Folder::parse)
@@ -80,7 +85,10 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         bytes: limits::VIEW_BYTES.value,
     };
     let validator = app.validator().clone();
+    // The closure's outer error is a storage failure, and its inner one a refusal. `None` means that `revision` is
+    // outdated.
     let read = app.read_blocking(move |view| {
+        // `layers` are the namespaces that provide the values, nearest first.
         let layers = if is_effective {
             view_layers(view, &namespace)
         } else {
@@ -109,10 +117,13 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             }
         };
 
+        // Within this closure, `view` shows the keys in `held` at their earlier versions. `None` means that the values
+        // exceed `budget`.
         let versions = view.with_held_values(held.clone(), || {
             let Some(mut versions) = view.effective_versions_below(&layers, folder.prefix.as_ref(), budget)? else {
                 return Ok::<_, ReadError>(None);
             };
+            // Several keys can map to the same file or variable name. The oldest of them is put first, to keep it.
             if let Some(layout) = projection_layout(format) {
                 let name_of = |key: &ConfigKey| layout.name_for_key(&folder.inner_key(key)?).ok();
                 sort_oldest_first_by(view, &layers, &mut versions, name_of)?;
@@ -123,7 +134,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             return Ok(Err(projection_too_large()));
         };
 
-        // A deploy is merged into the files as they are without temporary changes, so those are returned too.
+        // A deploy is merged into the files as they are without temporary changes, so those are returned too. `beneath`
+        // has the version that each temporarily changed key returns to.
         let mut beneath = BTreeMap::new();
         if format == ProjectionFormat::Keys {
             let served = ServedView {
@@ -234,6 +246,8 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
     })
 }
 
+/// Says what would keep the namespace from being deleted together with its `ConfigNamespace`. The list is empty for a
+/// namespace that is meant to outlive its object.
 async fn find_deletion_obstacles(app: &App, path: NamespacePath) -> Result<Vec<String>, Problem> {
     let namespace = app.reader.state().namespace(&path);
     if namespace.is_some_and(|found| found.settings.governance.goes_with_object) {
@@ -323,6 +337,7 @@ fn render_projection(
     let is_public = |version: &Version| version.value.is_some() && !is_withheld_from_projection(version, schemas);
     let public: Vec<_> = versions.into_iter().filter(is_public).collect();
     let withheld = total - public.len();
+    // `nameless` has the keys that get no name within the folder. They are reported as omitted.
     let (entries, nameless) = folder.entries(public);
     let values = || entries.iter().map(|entry| (&entry.0, &entry.1));
 
@@ -364,6 +379,7 @@ fn render_projection(
     }
 
     Ok(Projection {
+        // `read` fills in `index`, `permanent` and `store`.
         index: 0,
         data,
         binary_data,

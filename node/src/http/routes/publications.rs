@@ -51,6 +51,8 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
     app.read_barrier().await?;
     let state = app.reader.state();
     let safeguards = state.namespace(&namespace).map(|found| found.settings.safeguards());
+    // The list names keys but has no values. The operator may also read it without a projection, if the namespace has
+    // `spec.watch` or `spec.rollout`.
     if safeguards.is_none_or(|it| it.watch.is_none() && it.rollout.is_none()) {
         check_operator_may_read(state, &namespace)?;
     }
@@ -85,10 +87,13 @@ fn find_publications(
     schemas: &SchemaSet,
 ) -> Result<Vec<Publication>, ReadError> {
     let mut by_index = BTreeMap::new();
+    // With `has_layers`, an undo or expiry brings the earlier change itself back, so that one is no longer replaced.
+    // With `requeues_hidden`, the keys that only temporary changes have replaced are counted in `hidden_keys`.
     let has_layers = view.has(Feature::UnsettledChanges)?;
     let requeues_hidden = view.has(Feature::HiddenChanges)?;
 
     for (layer, namespace) in layers.iter().enumerate() {
+        // Nothing in this namespace has changed since the range began.
         if view.content_revision(namespace)? < *range.start() {
             continue;
         }
@@ -103,6 +108,7 @@ fn find_publications(
         };
 
         for key in keys {
+            // `before` is the cursor of the walk: the next version read is the newest one below this number.
             let mut before = None;
             let mut history = History::new(view);
             let mut undone_writes = Vec::new();
@@ -120,10 +126,13 @@ fn find_publications(
 
                 before = Some(version.number);
                 let index = version.position.index;
+                // Versions after the range are visited too, because one of them may undo a direct write within it.
                 let direct = DirectWrite::find(view, &mut history, &version, &mut undone_writes)?;
                 if range.contains(&index) {
-                    // A later change that has ended replaces nothing.
+                    // `age > 0` means that the key has a later version. `top` is the change that provides the published
+                    // value. If that is still this one, the later changes have all ended, and replace nothing.
                     let is_replaced = age > 0 && !(has_layers && history.top(namespace, &key)?.index == index);
+                    // Here "withheld" means left out as a secret, and has nothing to do with rollouts.
                     let is_withheld = is_withheld_from_projection(&version, schemas);
                     let is_deletion = version.value.is_none();
                     let publication = match by_index.entry(index) {
@@ -172,6 +181,7 @@ fn is_overridden(
     Ok(effective_layer.is_some_and(|effective_layer| effective_layer < layer || (effective_layer > layer && is_final)))
 }
 
+/// Describes the log entry that wrote `version`. The caller adds the keys and their counts.
 fn build_publication(
     view: &SnapshotView<'_>,
     version: Version,
@@ -210,6 +220,8 @@ fn build_publication(
         }),
     };
 
+    // A direct write has no request. So that the operator can undo it like one, it gets an ID made from its log index,
+    // and a zero digest. If `direct.index` is earlier than this entry, this entry is the undo of that write.
     let Some(direct) = direct else { return Ok(publication) };
     let is_undo = direct.index < index;
     Ok(Publication {
@@ -232,6 +244,9 @@ struct DirectWrite {
 impl DirectWrite {
     /// Finds the write that created `version`, or that it undoes. A key's versions must be visited newest first, since
     /// `undone` collects the log indexes of the writes that they undo.
+    ///
+    /// Returns `None` for a version from a request, and for a direct write that has not been undone and has no
+    /// automatic undo.
     fn find(
         view: &SnapshotView<'_>,
         history: &mut History<'_, SnapshotView<'_>>,

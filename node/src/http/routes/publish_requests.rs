@@ -1,4 +1,11 @@
 //! The handlers for publish requests, and the request views that they share.
+//!
+//! A request's view is built in up to three steps. `request_view` converts the stored record. `view_with_review` adds
+//! the diff, the approvals and the warnings. `with_delivery` adds how far the change has reached applications, and the
+//! actions that the caller can take.
+//!
+//! A request changes either values, and then has a `spec()`, or governance. A lineage is a namespace followed by its
+//! ancestors. An effect is what the request would change in the effective views of its namespace and the descendants.
 
 pub(super) mod actions;
 mod activation;
@@ -115,11 +122,13 @@ pub(super) async fn find_for_read(app: &App, ctx: &RequestContext) -> Result<(Pu
     Ok((request.ok_or_else(not_found)?, read_point))
 }
 
+/// Returns one request with its review details, and with the reason for each decision that the caller may not make.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (request, read_point) = find_for_read(app, ctx).await?;
     let actor = ctx.authenticated()?;
     let is_kubernetes_login = matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some());
     let (caller, position) = (actor.clone(), app.validator().applied_position());
+    // No decision is possible on a closed request that cannot be undone, so there are no refusals to explain.
     let (request, refusals) = if request.state.is_final() && !request.terms.allows_undo() {
         (request, None)
     } else {
@@ -129,6 +138,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                 .into_iter()
                 .flatten()
             {
+                // The message may mention other requests by ID. This adds the names that the caller may read.
                 ReadableNames::new(view, Some(&caller)).add_to(&mut refusal.message);
             }
             Ok((request, Some(refusals)))
@@ -143,6 +153,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         review.refusals = refusals;
         denials::refuse_if_outdated(review);
     }
+    // This is false for clients of earlier releases, whose responses lack these fields.
     if shows_delivery(ctx.headers()) {
         view = Box::pin(with_delivery(app, ActionFinder::new(app, ctx)?, view)).await?;
     }
@@ -163,9 +174,11 @@ async fn with_delivery(
         };
         shown.delivery = delivery::of_request(&mut PageHistory::new(view), &finder.caller, &request)?;
         if let Some(found) = &mut shown.delivery {
+            // Carriers are later changes that have values or lines of this request, and keep them after its undo.
             found.carriers = carriers::find(view, &finder, &request)?;
             found.steps = delivery::steps::find(view, &finder.caller, &request)?;
         }
+        // For a standby change or its activation, these are the namespaces that do not get its values.
         shown.unreached = unreached::find(gate, &finder.caller, &request)?;
         shown.actions = finder.for_request(view, &request)?;
         if let Some(review) = &shown.review {
@@ -181,6 +194,9 @@ async fn with_delivery(
 }
 
 /// Builds a request's view with its review details. The view names other namespaces only if `caller` may read them.
+///
+/// `caller` is `None` for the operator, which shows the result to everyone who can read the Kubernetes object. It gets
+/// neither the conflicts nor the impact on descendants, but is told whether a reason or comment has been erased.
 pub(super) async fn view_with_review(
     app: &App,
     loaded: PublishRequest,
@@ -214,11 +230,13 @@ pub(super) async fn view_with_review(
             let effect = request.compute_effect(view, &lineage)?;
             let with_views = cluster.as_ref().filter(|it| it.version >= EFFECTIVE_VIEWS_VERSION);
             if let Some((effect, cluster)) = effect.as_ref().zip(with_views) {
+                // Affected descendants may now need more approvals than at submission. Only the copy is raised.
                 current.raise_requirements(effect, cluster);
             }
 
             let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read, &names)?;
             if let Some((caller, cluster)) = caller.as_ref().zip(cluster) {
+                // Tell the caller what their approval would do. That of an outdated request would only close it.
                 let freezes = current.freezes_to_pass(&lineage, effect.as_ref(), &cluster, crate::time::now());
                 let mut own = assess_approval(&current, &lineage, &cluster.identity, &caller.login, &freezes);
                 own.would_count &= review.outdated.is_none();
@@ -229,6 +247,7 @@ pub(super) async fn view_with_review(
             }
 
             let mut warnings = validator.warnings_with_names(view, &current, effect.as_ref(), &may_read, &names)?;
+            // Warn of what a revert leaves of the request that it takes back.
             if let Some(id) = &review.reverts {
                 reverted::add_warnings(
                     &mut warnings,
@@ -247,6 +266,7 @@ pub(super) async fn view_with_review(
         .await?;
 
     let lineage = lineage(&app.reader.state().namespaces(), &request.namespace);
+    // A request from an earlier, deleted namespace at the same path cannot be undone, so it shows no deadline.
     let is_recreated = lineage
         .first()
         .is_some_and(|namespace| request.predates_namespace(namespace));
@@ -257,7 +277,9 @@ pub(super) async fn view_with_review(
         .and_then(|it| it.time_resets.undo_deadline(&request, longest));
 
     let uses_pull_requests = uses_pull_requests(app, &request.namespace);
-    // A pending request shows only a result that is still valid under the current settings.
+    // The evidence is what the leader's last check of pull requests has found. A pending request shows only a result
+    // that is still valid under the current settings. Without one it shows "checking", or nothing if the namespace does
+    // not use pull requests.
     let is_outdated = |cluster: &ClusterRecord| {
         request.evidence().is_some() && current_evidence(&request, &lineage, &cluster.identity).is_none()
     };
@@ -307,6 +329,7 @@ pub(super) async fn view_after_write(
         marked.mask_request(request)
     };
 
+    // A change that is published already, and a governance request, get the plain view.
     if (request.state == RequestState::Published && request.undone.is_none()) || request.spec().is_none() {
         return request_view(mask(request).await);
     }
@@ -314,6 +337,8 @@ pub(super) async fn view_after_write(
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let is_caught_up = !request.state.is_final() && app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();
     let is_revert = request.spec().is_some_and(|spec| spec.reverts.is_some());
+    // A revert needs the warnings about what it leaves in place. With further requirements or pull requests, the number
+    // of approvals does not tell what is missing.
     if is_caught_up && (is_revert || !request.requirements.is_empty() || uses_pull_requests(app, &request.namespace)) {
         // Boxed, so that the common case keeps a small future.
         return Box::pin(view_with_review(app, request, Some(ctx.authenticated()?))).await;
@@ -321,6 +346,7 @@ pub(super) async fn view_after_write(
 
     let caller = ctx.authenticated()?;
     let request = mask(request).await;
+    // `cheap_warnings` returns `None` if the work is too much for an async worker. It then moves to a blocking thread.
     let inline = app.reader.state().read(|view| {
         let may_read = |path: &NamespacePath| may_read(view, Some(caller), path);
         app.validator().cheap_warnings(view, &request, &may_read)

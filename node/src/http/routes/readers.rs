@@ -1,4 +1,8 @@
 //! Lists who has recently read a namespace, by merging the reader logs of all nodes.
+//!
+//! Each node records in memory who has read what, and up to which log index. A record's scope says whether the reader
+//! got the namespace's own keys or its effective view. With the parameter `request`, the list has the readers that this
+//! open request would affect, in descendants too.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -35,6 +39,7 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
         None => None,
     };
 
+    // Only a few lists are built at once, since each holds a copy of every node's log.
     let _permit = ctx
         .long_wait_without_slot(async { Ok(app.reader_lists.acquire().await) })
         .await?;
@@ -142,6 +147,8 @@ async fn find_changes(app: &App, namespace: &NamespacePath, id: &str) -> Result<
         .ok_or_else(|| Problem::new(ProblemType::NotFound, "the namespace has no such request").field("request"))
 }
 
+/// Describes one reader. It is `current` if it has read since the values last changed, and no rollout withholds a
+/// change from it.
 async fn to_view(app: &App, record: ReaderRecord) -> Result<ReaderView, Problem> {
     let id = record.id;
     let changed = match record.scope {
@@ -152,6 +159,9 @@ async fn to_view(app: &App, record: ReaderRecord) -> Result<ReaderView, Problem>
         }
     };
     let lineage = lineage(&app.reader.state().namespaces(), &id.namespace);
+    // The reader lacks something if it has not read since the rollout last changed what unselected readers get, or if
+    // the rollout has an unfinished change that it was not served. It has the running changes, those in a stage or the
+    // bake, only if it was served by the current attempt, which is their present pass through the stages.
     let lacks_change = governing_rollout(iter_lineage(&lineage)).is_some_and(|(_, rollout)| {
         let has_running = rollout.attempt.as_ref().is_some_and(|it| it.id == record.attempt);
         record.index < rollout.switched_at || rollout.changes.iter().any(|it| !(has_running && it.is_running()))

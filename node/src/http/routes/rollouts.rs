@@ -1,4 +1,8 @@
 //! Shows a namespace's rollout or watch, and lets reviewers promote, abort or retry its changes.
+//!
+//! A response combines three sources. The replicated state has the unfinished changes and their stage. The nodes'
+//! reader logs tell which applications have fetched them. The operator's observation has the pods and metric checks.
+//! The last two are only in the memory of each node, so they are collected from all nodes for each response.
 
 mod overrides;
 mod readers;
@@ -41,6 +45,7 @@ fn no_rollout(path: &NamespacePath) -> Problem {
     Problem::new(ProblemType::NotFound, detail)
 }
 
+/// Shows the namespace's own rollout or watch, or else the rollout of the nearest ancestor that applies to its readers.
 pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     // Anonymous access covers values, not the names of a cluster's pods.
     let Caller::Known(caller, _) = &ctx.caller else {
@@ -69,6 +74,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     Ok(response)
 }
 
+/// Promotes, retries or aborts, and responds with the rollout afterwards. `decided` lists the changes concerned.
 pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let incoming = write::begin(app, ctx, body, Action::Publish, &path).await?;
@@ -101,14 +107,17 @@ pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body)
         view.decided = decided;
     }
     if decision == RolloutDecision::Abort {
+        // Carriers are later changes that have values or lines of the aborted ones, which the abort does not remove.
         view.carriers = carriers::after_taking_back(app, ctx, view.decided.clone()).await;
     }
     write::json_response(StatusCode::OK, &view, result.index)
 }
 
+/// Returns what the operator needs to move the namespace's own rollout, or null if there is none.
 pub(in crate::http) async fn read_for_operator(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = namespace_parameter(ctx)?;
     let mut readers = fetch_readers(app, &path).await;
+    // No rollout applies to an exempt reader, such as a tool that asks for the published values.
     readers.retain(|reader| !reader.is_exempt);
     app.read_barrier().await?;
     let state = app.read_blocking(move |view| view::load(view, &path, readers, Audience::Operator));
@@ -124,7 +133,9 @@ pub(in crate::http) async fn observe(app: &App, ctx: &RequestContext, body: Body
     reply::json(&())
 }
 
+/// Builds the view of the rollout of `path` for a person, with the actions that they can take.
 async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> Result<RolloutView, Problem> {
+    // Only a few of these views are built at once, since each holds a copy of every node's reader log.
     let _permit = ctx
         .long_wait_without_slot(async { Ok(app.reader_lists.acquire().await) })
         .await?;
@@ -135,16 +146,19 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
     let latest = observed.as_ref().map(|observed| observed.latest.clone());
     let state = app.read_blocking(move |view| {
         if let Some(observed) = &observed {
+            // This drops the readers whose pods are gone, and names those that are known only by their address.
             readers::match_with_pods(&mut records, observed);
         }
         let mut loaded = view::load(view, &owner, records, Audience::Public)?;
         if let Some(rollout) = &mut loaded {
+            // This adds a message to each running change that a descendant's temporary value keeps from being tested.
             overrides::explain(view, &caller, &mut rollout.view)?;
         }
         Ok(loaded)
     });
     let mut view = state.await?.ok_or_else(|| no_rollout(path))?.view;
-    // If some projections have stages, only the operator knows which others have none, so add those from its report.
+    // `unstaged` names those who get a change at once, without stages. If some projections have stages, only the
+    // operator knows which others have none, so add those from its report.
     if !view.unstaged.iter().any(|name| name == view::ALL_CONFIG_MAPS) {
         let names = latest.iter().flat_map(|latest| &latest.unstaged_config_maps);
         view.unstaged

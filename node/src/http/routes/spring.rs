@@ -109,6 +109,7 @@ struct SourceNamespace {
     is_readable: bool,
     /// Whether the namespace has `inherit: false`.
     is_isolated: bool,
+    /// Which of this namespace's values a rollout gives the caller, such as the last good ones. `assign_views` sets it.
     served: Served,
 }
 
@@ -116,6 +117,7 @@ struct SourceNamespace {
 struct SourceKey {
     version: Version,
     is_final: bool,
+    /// False if the caller neither may read the source, nor inherits this value in a namespace that they may read.
     is_visible: bool,
 }
 
@@ -137,6 +139,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let ((target, format), mut sources) = readings.select(&app.reader.state().namespaces(), actor)?;
 
+    // A new pod's first read waits briefly while a rollout is about to select a pod, so that it can be the canary.
+    // Roles and values may change meanwhile, so the read then starts again. That ends, because a pod's reads share one
+    // deadline for each rollout.
     let leaves = assign_views(app, ctx, &mut sources);
     for (namespace, served) in &leaves {
         if first_read::wait(app, ctx, namespace, served).await? {
@@ -144,6 +149,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         }
     }
 
+    // `inputs` is the cache key. It must name everything besides the path that the response depends on. `switched_at`
+    // is the log index at which a rollout last changed what this caller gets, which needs no new revision.
     let mut inputs = vec![target.name.clone()];
     for SourceNamespace {
         namespace,
@@ -160,6 +167,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         ));
     }
 
+    // This runs only if the cache has no response.
     let render = async {
         let (sources, secrets) = (sources.clone(), app.validator().secrets().clone());
         let contents = app.read_values(move |gate| read_sources(gate, sources)).await?;
@@ -281,6 +289,8 @@ fn source_namespaces(
     let profiles = profiles.into_iter().map(|(path, name)| (path, Some(name.to_owned())));
     let applications = target.applications.iter().map(|path| (path.clone(), None));
     let ancestors: Vec<_> = inherited.iter().map(|path| (path.clone(), None)).collect();
+    // `inherited` is sorted with ancestors before their descendants, so the reversed chain has the highest precedence
+    // first. The filter also drops an application that none of its selected profiles inherits from.
     let all = ancestors.into_iter().chain(applications).chain(profiles).rev();
     let all = all.filter(|(path, _)| inherited.remove(path));
 
@@ -347,6 +357,7 @@ fn read_source_keys(
     budget: &mut PageBudget,
 ) -> Result<Option<Vec<SourceKey>>, ReadError> {
     let (mut versions, own) = (Vec::new(), std::slice::from_ref(&source.namespace));
+    // If earlier sources have used up the budget, any key here is one too many.
     let has_no_room = budget.is_used_up() && !view.live_keys(&source.namespace, "", 1)?.is_empty();
     let next_key = view.visit_effective_versions(own, None, budget, |version| versions.push(version))?;
     if has_no_room || next_key.is_some() {

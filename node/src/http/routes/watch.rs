@@ -34,6 +34,7 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 /// Tells nginx and compatible proxies not to buffer the stream.
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 
+/// Opens a client's stream of the changes in one namespace, or with `recursive` in its subtree.
 pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     negotiate::require_accepted(ctx.headers(), EVENT_STREAM)?;
@@ -50,9 +51,11 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
     check_readable(app, ctx, &scope.namespace).await?;
     let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
+    // If this node cannot resume from the client's position, the stream begins with a `reset` event.
     let start = resolve_start(app, resume_after).await?;
 
-    // A stream keeps an application listed as a reader. People's streams belong to the console.
+    // An open stream keeps its client in the list of the namespace's readers, if it carries values, or if a machine
+    // watches only for changes of values. A person's stream without values is the console's, and does not count.
     let is_reader = values
         || !ctx.authenticated()?.person.principal.is_human()
             && ctx.parameter("types").is_none_or(|types| types == "values");
@@ -60,8 +63,11 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .then(|| app.reader_entry(ctx, &scope.namespace, ReadScope::Own))
         .flatten();
 
+    // For an application, `staged` hides the changes that a rollout withholds, and notices when the rollout changes
+    // what it gets. For that it subscribes to more kinds of change than the client has asked for.
     let staged = StagedWatch::new(Application::of_request(app, ctx), filter, start.position().index);
     let watcher = app.feed.watch(permit, scope, staged.feed_filter(), start.position());
+    // The stream asks the validator which values are secret. Without one, it sends no values.
     let validator = values.then(|| Box::new(app.validator().clone()));
     let stream = EventStream::new(
         watcher,
@@ -79,6 +85,7 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let state = app.reader.state().clone();
     Ok(response.map(|body| {
         Body::new(body.map_frame(move |frame| {
+            // Without values, a frame shows only that the reader is alive. Index 0 leaves its recorded index as it is.
             let delivered = state.applied_position().filter(|_| values);
             reader.update(delivered.map_or(0, |position| position.index), crate::time::now());
             frame
@@ -105,6 +112,7 @@ pub async fn open_for_operator(app: &App, ctx: &RequestContext) -> Result<Respon
     Ok(stream_response(ctx, stream))
 }
 
+/// Wraps `stream` in a response. While it lasts, the watch limit bounds its connection instead of the connection limit.
 fn stream_response(ctx: &RequestContext, stream: EventStream) -> Response<Body> {
     let mut response = Response::new(stream.into_body());
     let headers = response.headers_mut();
@@ -114,9 +122,11 @@ fn stream_response(ctx: &RequestContext, stream: EventStream) -> Response<Body> 
     if ctx.release_connection_slot() {
         // The connection gave up its slot, so it cannot serve another request.
         headers.insert(CONNECTION, HeaderValue::from_static("close"));
+        // This lets the server take the idle connection over from hyper, which frees hyper's buffers.
         response.extensions_mut().insert(LongLived);
         return response;
     }
+    // An HTTP/2 connection carries other requests too, so it gives up its slot only until the stream ends.
     let parked = ctx.park_connection();
     response.map(|body| {
         Body::new(body.map_frame(move |frame| {

@@ -166,6 +166,7 @@ impl Forges {
 
 /// What a pull request changed in the manifest, at its last commit.
 pub(super) struct Change {
+    /// The merge base, against which `diff` is taken.
     base: ObjectId,
     commit: ObjectId,
     /// The files of the manifest that it renames.
@@ -173,6 +174,10 @@ pub(super) struct Change {
     pub(super) diff: ManifestChange,
 }
 
+/// One repository, opened for one check.
+///
+/// Its errors have distinct meanings. `NotCovered` says that the request needs ordinary review. `Unavailable` says that
+/// the forge cannot answer now. `NotFound` says that an object is missing, or that the record cannot prove a fact.
 pub(super) struct Repository<'a> {
     api: Api<'a>,
     teams: Arc<TeamReadings>,
@@ -317,6 +322,9 @@ impl Repository<'_> {
     }
 
     /// Reads who wrote and reviewed the merged `pull`.
+    ///
+    /// What the forge cannot prove is reported as unknown rather than as an error: `pushers` is then `None`, or the
+    /// `change` of a review. Only within a minute of the merge can such a gap fail the call, to be tried again.
     pub(super) async fn describe(&self, pull: &PullRequest, change: Change) -> Result<MergedPullRequest> {
         let mut history = self.dialect.history(&self.api, pull).await?;
         let (last, approved_at) = (&change.commit, history.first_approval());
@@ -331,7 +339,9 @@ impl Repository<'_> {
         }
 
         let (writers, activity) = if self.is_by_content {
+            // The pull request's own events name those who pushed, whether or not they changed a value.
             history.pushers.clear();
+            // Each changed key is traced separately. `None` stands for the publishing options, or `terms`.
             let mut parts: BTreeSet<_> = change.diff.values.keys().cloned().map(Some).collect();
             parts.extend((change.diff.terms_before != change.diff.terms_after).then_some(None));
             let subject = Subject {
@@ -346,6 +356,8 @@ impl Repository<'_> {
         } else {
             self.participants(pull, last, approved_at).await?
         };
+        // `activity` is the record of pushes that was read. `writers.pushers` are proven by it, and `writers.named` are
+        // further possible writers, such as the authors of commits.
         let pushers = writers.is_complete.then_some(writers.pushers);
         // The evidence is established if all pushers are known, and so is the change that each current approval saw.
         let mut is_established = pushers.is_some();
@@ -440,6 +452,8 @@ impl Repository<'_> {
     }
 
     /// Finds the merge base of `commit` that holds for the whole range of tips. `NotFound` if it may have moved.
+    ///
+    /// The base branch was somewhere between `from` and `to`. `from` is `None` if the record does not go back that far.
     async fn base_within(&self, (from, to): TipRange<'_>, commit: &ObjectId) -> Result<ObjectId> {
         let base = self.merge_base(to, commit).await?;
         let is_fixed = if let Some(from) = from {
@@ -480,6 +494,8 @@ impl Repository<'_> {
         at: Timestamp,
         commit: &ObjectId,
     ) -> Result<Digest> {
+        // The times are not exact, so there can be several candidates: `tips` for the base branch, and `heads` for the
+        // reviewed commit. `diffs` collects the merge base and head of each combination.
         let tips = pushes.tips_at(at, commit, &pull.merge_commit()?);
         let tips = tips.ok_or(CheckError::NotFound)?;
         let (mut heads, mut diffs) = (BTreeSet::from([commit]), Vec::new());
@@ -502,6 +518,7 @@ impl Repository<'_> {
             digests.push(self.diff(&base, head, &change.renames).await?.digest());
         }
         digests.dedup();
+        // Succeed only if exactly one digest is left.
         digests.pop().filter(|_| digests.is_empty()).ok_or(CheckError::NotFound)
     }
 

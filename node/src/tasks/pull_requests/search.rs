@@ -1,4 +1,9 @@
 //! Finds the merged pull requests behind a request, reading no further back than needed.
+//!
+//! The manifest is the `ConfigSet` that the repository's files render to at one commit. The baseline is the request
+//! together with the values that it would replace. Pull requests cover a request if their changes of the manifest
+//! account for all of it, and a `Coverage` maps each one that is needed, by its index among the candidates, to its
+//! keys.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +48,7 @@ pub(super) async fn find_pull_requests(
     baseline: &Baseline,
 ) -> Result<(Manifest, Vec<MergedPullRequest>)> {
     let (tip, manifest) = repository.read_tip().await?;
+    // The request must equal the manifest at the tip. That rules out a part of a change, and one that Git has replaced.
     if let Err(difference) = baseline.check_manifest(&manifest) {
         let (missing, source) = (repository.missing_files(&tip).await?, repository.source);
         return Err(CheckError::NotCovered(if missing.is_empty() {
@@ -56,6 +62,8 @@ pub(super) async fn find_pull_requests(
             )
         }));
     }
+    // An open request is checked again and again. A failed search is remembered for this tip and this baseline, so that
+    // the same pages are not read each time. A successful one returns early, and is not remembered.
     let key = format!("search at {tip} for {}", Digest::of(format!("{baseline:?}").as_bytes()));
     let result = match repository.recall::<FailedSearch>(&key) {
         Some(failed) if failed.is_reusable(now()) => failed.result,
@@ -77,6 +85,7 @@ pub(super) async fn find_pull_requests(
     Ok((manifest, result.map_err(CheckError::NotCovered)?))
 }
 
+/// Finds the pull requests that cover the request, and reads the writers and reviews of only those.
 async fn search(
     repository: &Repository<'_>,
     baseline: &Baseline,
@@ -124,6 +133,7 @@ async fn walk_back(
         }
 
         order.add_page(pages.next().await?.unwrap_or_default(), pages.has_next());
+        // Pull requests with the same merge time are added together, before the coverage is tested.
         while let Some((merged_at, pulls)) = order.pop_newest() {
             let known = candidates.len();
             for pull in pulls {
@@ -184,10 +194,12 @@ async fn explain(
 /// Turns a list that is sorted by update time into one by merge time. A merge is an update, so a pull request that is
 /// not listed yet was merged no later than the last listed one was updated.
 struct MergeOrder {
+    /// Only pull requests that were merged after this time can count for the request.
     merged_after: Timestamp,
     /// Every pull request that was merged after this time has been listed.
     listed_after: Timestamp,
     seen: BTreeSet<u32>,
+    /// The merged pull requests that are listed but not returned yet, by merge time.
     waiting: BTreeMap<Timestamp, Vec<PullRequest>>,
 }
 

@@ -1,4 +1,8 @@
 //! Chooses the expired requests to take back next, so that unrelated namespaces do not wait for each other.
+//!
+//! Taking a request back can fail, and the state machine then records the reason in the request's `failure`. A first
+//! attempt is proposed directly. A failed one is rehearsed, which is a dry run, and proposed again only if its result
+//! would differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -18,6 +22,7 @@ struct Expiry {
     namespace: NamespacePath,
     ends_at: Timestamp,
     published_index: Option<u64>,
+    /// `None` if `first_attempts` picks the request up at `ends_at`. Otherwise `retries` does, from this time on.
     retry_at: Option<Instant>,
 }
 
@@ -66,6 +71,7 @@ impl Expiries {
                 };
                 // An activation may have been extended.
                 expiry.ends_at = request.expires_at().unwrap_or(time);
+                // A recorded failure, perhaps from an earlier leader, moves the request to the retries.
                 if request.failure().is_some() {
                     expiry.retry_at = Some(Instant::now());
                 } else if expiry.ends_at <= time {
@@ -88,6 +94,7 @@ impl Expiries {
         let mut queues = BTreeMap::<_, Vec<_>>::new();
         for &(id, expiry) in &due {
             let lineage = expiry.namespace.self_and_ancestor_strs();
+            // The queue is named by the highest namespace on this path that has a due expiry.
             let topmost = lineage.filter(|path| paths.contains(path)).min();
             let queue = queues.entry(topmost).or_default();
             if queue.len() < MAX_STEPS_IN_A_ROW {

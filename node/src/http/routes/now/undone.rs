@@ -1,4 +1,7 @@
 //! Lists what the operator has undone lately. An undone change leaves its rollout, so only the audit log still has it.
+//!
+//! This is one part of the Now view, the overview of what currently needs attention. The `Collector` gathers that view
+//! in `found`, from the `subtrees` that the caller may read.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -47,6 +50,8 @@ impl Collector<'_, '_> {
         events_left: &mut usize,
         items: &mut BTreeMap<u64, NowItem>,
     ) -> Result<bool, ReadError> {
+        // `walk` bounds the scan. `limit` has no effect, because the filter below collects the events itself and keeps
+        // none for the page.
         let range = AuditRange {
             from: Bound::Unbounded,
             to: Bound::Unbounded,
@@ -55,6 +60,7 @@ impl Collector<'_, '_> {
             walk: MAX_EVENTS.min(*events_left),
         };
         let oldest = now().as_millis() - LISTED_FOR_MILLIS;
+        // Root admins can reset a log time that has run ahead. `corrected` caps the times from before such a reset.
         let resets = self.view.time_resets();
         // The events that `root` inherits are not listed, but an old one ends the search too.
         let page = self.view.audit_events_with_inherited(root, range, |event| {
@@ -62,6 +68,7 @@ impl Collector<'_, '_> {
                 return FilterAction::End;
             }
             *events_left -= 1;
+            // An automatic undo writes one such event for each key, so the events of one log entry share an item.
             if event.action == AuditAction::ConfigRolledBack
                 && event.actor.principal == Principal::operator()
                 && !root.is_below(&event.resource.namespace)
@@ -74,6 +81,7 @@ impl Collector<'_, '_> {
             }
             FilterAction::PassOver
         })?;
+        // `next` is set only if the scan ran out of `walk` before it reached an old event or the start of the log.
         Ok(page.next.is_none())
     }
 }

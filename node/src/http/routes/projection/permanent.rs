@@ -45,8 +45,11 @@ impl ServedView<'_> {
         view: &SnapshotView<'_>,
         budget: PageBudget,
     ) -> Result<PermanentVersions, ReadError> {
+        // `held` starts as this view's earlier versions. Each temporarily changed key is then set to its permanent
+        // version too, and the view is read again, so that inheritance applies to the result.
         let mut held = self.held.cloned().unwrap_or_default();
         let mut permanent = PermanentVersions::new();
+        // The longest path is the projected namespace. The others are its ancestors.
         let own = self.layers.iter().max_by_key(|path| path.as_str().len());
         let ancestry = own.map(|own| lineage(view.namespaces(), own)).unwrap_or_default();
         let withheld = withheld_from_config_maps(&ancestry);
@@ -75,7 +78,8 @@ impl ServedView<'_> {
                 *slot = Some(version);
             }
         }
-        // An override can hide an ancestor's temporary value.
+        // Drop the keys whose result is what the projection has already. That happens if an override hides an
+        // ancestor's temporary value.
         permanent.retain(|_, version| version.as_ref().is_none_or(|version| !self.versions.contains(version)));
         Ok(permanent)
     }
@@ -89,12 +93,16 @@ impl ServedView<'_> {
         key: &ConfigKey,
     ) -> Result<Option<u64>, ReadError> {
         let mut history = History::new(view);
+        // A stack has a key's unsettled layers, newest first, and the settled one beneath them. A key without a stack
+        // has only its published layer, which is permanent.
         let Some(stack) = history.stack(path, key, withheld)? else {
             return Ok(None);
         };
+        // Find the layer that this view has: the published one, unless a rollout serves an earlier version.
         let served = match self.held.and_then(|held| held.version(path, key)) {
             None => history.top(path, key)?,
-            // The top layer is withheld, and a ledger does not say which deletion is beneath it.
+            // The rollout serves "no value" in place of the published layer, and does not record which deletion that
+            // is. Take the newest earlier layer without a value. The default is the state before the first version.
             Some(0) => stack
                 .layers()
                 .skip(1)
@@ -108,6 +116,8 @@ impl ServedView<'_> {
         }
         // The permanent value is the newest permanent layer beneath the served one that this stage gets. If the stage
         // gets none of the unsettled layers, it is the settled one.
+        // A paused change has passed its stages, so every stage gets it. `original` is the version that a layer's
+        // change wrote, and so orders the layers.
         let is_included = |change: &WithheldChange| change.is_paused() || self.changes.contains(&change.index);
         let included = stack.unsettled.iter().find(|(layer, unsettled)| {
             layer.original < served.original && layer.temporary.is_none() && is_included(&unsettled.change)

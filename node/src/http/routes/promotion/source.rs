@@ -61,12 +61,14 @@ pub(crate) async fn read(app: &App, ctx: &RequestContext, body: Body) -> Result<
     Ok(response)
 }
 
+/// Reports how far the permanent value of each requested key has got. A key without a value is left out.
 fn of_values(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
     query: &PromotionSourceBody,
 ) -> Result<PromotionSourceView, ReadError> {
     let layers = inheritance_layers(view.namespaces(), &query.namespace);
+    // Within `with_held_values`, this makes `view` show the values without temporary changes.
     let permanent = Served::permanent(&query.namespace).held_values(view)?;
     let mut page = PageHistory::new(view);
     let mut progress = Vec::new();
@@ -88,6 +90,7 @@ fn of_values(
     })
 }
 
+/// Describes how far the change that wrote `version` has reached applications.
 fn delivery_of(
     page: &mut PageHistory<'_, '_>,
     caller: &AuthenticatedCaller,
@@ -126,6 +129,10 @@ fn note_if_unmonitored(
     Ok(found)
 }
 
+/// Reads the edits of request `id`, limited to `query.keys` if that has any. `gate` tells which values are secret.
+///
+/// A recorded revert of one of those keys refuses the promotion. An edit that a later value has merely dropped is still
+/// returned, and marked in `progress`.
 fn of_request(
     gate: &Gate<'_, '_>,
     caller: &AuthenticatedCaller,
@@ -226,6 +233,8 @@ fn is_partly_dropped(
     let (view, namespace, key) = (gate.view, &request.namespace, change.key);
     let mut history = History::new(view);
     let top = history.top(namespace, key)?;
+    // `own` is the key's current state in the request's namespace, without temporary changes. From cluster version 7
+    // on, failed changes are left out too. Its `digest` is `None` if the key has no value.
     let own = if view.has(Feature::RecordedReverts)? {
         history.last_good_at(namespace, key, top.number)?
     } else {
@@ -241,6 +250,7 @@ fn is_partly_dropped(
         return Ok(own_before.digest.is_none() && change.value.is_some());
     }
     let before = replaced_version(view, &mut history, request, change)?.and_then(|version| version.value);
+    // A secret is not compared, and a value that is no longer stored cannot be, so neither counts as dropped.
     let current = view.version(namespace, key, own.number)?;
     let Some(current) = current
         .filter(|version| !gate.is_secret(version))
@@ -267,6 +277,8 @@ fn edit_of(
         .as_ref()
         .is_some_and(|recorded| recorded.inherited.contains_key(key));
     let before = replaced.as_ref().and_then(|version| version.value.as_ref());
+    // A missing `replaced` usually means that the request created the key. If the key did have a value before, its own
+    // or an inherited one, that version is no longer stored.
     let is_dropped = replaced.is_none() && (own.is_lost || own.digest.is_some() || was_inherited);
     if is_dropped
         || before

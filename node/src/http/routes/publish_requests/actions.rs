@@ -7,6 +7,9 @@
 //! A way back takes a change from applications. From the quickest to the slowest, these are an undo, an abort of the
 //! change in one rollout, and a revert, which is a new request that needs review. A way forward promotes the change in
 //! a rollout, or retries it after a failure.
+//!
+//! A ledger is a rollout's list of unfinished changes, and `owner` is the namespace that has that rollout. One request
+//! can be in several ledgers, since descendants inherit it. A change is running while its stages or its bake go on.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,6 +95,8 @@ impl ActionFinder {
         let Some(refusals) = review.refusals.as_ref().filter(|_| !request.state.is_final()) else {
             return Vec::new();
         };
+        // The refusals are computed as for HTTP. A closed HTTP channel does not stop a caller who would decide through
+        // the request's Kubernetes object.
         let is_open = |refusal: Option<&RefusalView>| {
             refusal.is_none_or(|refusal| refusal.code == "channelClosed" && self.decides_in_kubernetes(request))
         };
@@ -132,13 +137,14 @@ impl ActionFinder {
             return Ok(actions);
         }
         actions.extend(self.undo(view, request)?);
+        // `relatives` lists the ancestors, the namespace itself and its descendants.
         let owners = relatives(view.namespaces(), &request.namespace).into_iter();
         let entries = owners.filter_map(|owner| Some((owner, owner.rollout_or_watch()?.find_unfinished(&request.id)?)));
         let mut partial_aborts = Vec::new();
         let mut ways_forward = Vec::new();
         for (owner, change) in entries.take(MAX_ENTRIES) {
             let abort = self.decide(view, owner, change, ActionKind::Abort)?;
-            // Aborting what a descendant has only queued takes it from nobody.
+            // Aborting what a descendant has only queued takes it from nobody, so that is listed after the revert.
             if owner.path.is_below(&request.namespace) && change.state == HeldState::Queued {
                 partial_aborts.extend(abort);
             } else {
@@ -252,6 +258,7 @@ impl ActionFinder {
         {
             return Ok(Some(end));
         }
+        // A Kubernetes login cannot undo over HTTP, so it needs a request that has a Kubernetes object.
         let has_channel = !self.is_kubernetes_login || self.decides_in_kubernetes(request);
         if !(has_channel && request.terms.allows_undo() && self.may(view, Action::Submit, &request.namespace)) {
             return Ok(None);
@@ -302,6 +309,10 @@ impl ActionFinder {
         Ok(found)
     }
 
+    /// Plans the revert, rehearses its submission, and decides whether it has to be urgent.
+    ///
+    /// A revert that a freeze would hold, or a full queue of open requests refuse, is offered only as an urgent one. If
+    /// it could merely wait in a rollout, the urgent one is preferred, and the ordinary one is the fallback.
     fn find_revert(&self, view: &SnapshotView<'_>, request: &PublishRequest, path: &NamespacePath) -> Offer {
         let lineage = lineage(view.namespaces(), path);
         // A dry run does not check the channel.
@@ -315,6 +326,8 @@ impl ActionFinder {
         let (changes, has_conflicts) = match plan_revert(&self.gate(view), request, path, &[])? {
             Ok(changes) => (changes, false),
             Err(refusal) => {
+                // A person could resolve conflicts with `--resolve`, so rehearse with a stand-in for their result. Any
+                // other refusal has no such resolution, and rules the revert out.
                 let resolved = refusal.into_sample_resolution();
                 if resolved.is_empty() {
                     return Ok(None);
@@ -367,6 +380,7 @@ impl ActionFinder {
             return Ok((!needs_urgency).then(|| with_approvals(action, missing)));
         };
         if is_frozen {
+            // Passing a freeze takes admins, so count again what would be missing after the caller's own approval.
             let freezes = urgent.freezes_to_pass(&lineage, effect.as_ref(), &cluster, now());
             missing = assess_approval(&urgent, &lineage, &cluster.identity, &self.caller.login, &freezes).missing_after;
         }
@@ -496,12 +510,15 @@ fn may_wait_in_rollout(
 ) -> Result<bool, ReadError> {
     let path = &revert.namespace;
     let keys: BTreeSet<_> = revert.keys().collect();
+    // The keys of `bases` are all that a change has written.
     let is_in_the_way = |change: &WithheldChange| {
         let is_other = change.namespace == *path && change.request_id.as_ref() != Some(&reverted.id);
         is_other && !change.has_failed() && change.bases.keys().any(|key| keys.contains(key))
     };
 
     // There is no hurry while a rollout keeps all of a failed change, and all that follows it, from every application.
+    // `versions` loses each key that an accepted change overwrites, so equal lengths mean that the rollout still
+    // withholds every key of the failed change.
     let governing = governing_rollout(iter_ancestry(view.namespaces(), path));
     if let Some((_, rollout)) = governing
         && reverted.namespace == *path
@@ -529,6 +546,7 @@ fn may_wait_in_rollout(
         return Ok(false);
     }
 
+    // A descendant's rollout does not start a change while a temporary value there hides one of its keys.
     for id in view.expiring_ids_in_subtree(path) {
         if let Some(temporary) = view.request(&id)?
             && temporary.namespace.is_below(path)
@@ -540,6 +558,10 @@ fn may_wait_in_rollout(
     Ok(false)
 }
 
+/// Describes the action `kind` on `request`, without checking that it is possible.
+///
+/// The command names the request's Kubernetes object, if it has one. Activating a standby change, and ending it, always
+/// use the ID.
 pub(in crate::http::routes) fn offer(kind: ActionKind, request: &PublishRequest) -> ActionView {
     let id = &request.id;
     let ends_standby = kind == ActionKind::Deactivate && request.is_standby();

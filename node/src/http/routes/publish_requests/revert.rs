@@ -9,6 +9,10 @@
 //! A layer is what one change has made of a key. It is unsettled while that change is temporary or a rollout has not
 //! finished with it, and the settled layer is the newest one beneath all those. A `Fate` tells whether a later value
 //! has kept the request's edits, edited them again, or dropped them.
+//!
+//! In a `Layer`, `index` is the log index of its change, and `original` the version that the change wrote. `number` is
+//! a version that has the same value, and `digest` is `None` if the key has no value. `is_lost` means that retention or
+//! an erasure has removed the value.
 
 use confman_api::merge::{ConflictedFile, has_conflict_markers};
 use confman_api::problem::{Problem, ProblemType};
@@ -81,7 +85,8 @@ pub(super) async fn changes_to_revert(
         Ok(plan.map_err(|refusal| refusal.into_problem(&names.name(&request.id))))
     });
     let changes = plan.await??;
-    // Without its value, a `Put` would publish the key's draft.
+    // An older client submits the changes of a dry run without their values, and a `Put` without a value would publish
+    // the key's draft.
     if let Some(merged) = changes.iter().find(|change| change.operation == Operation::Put)
         && drops_planned_values(ctx.headers())
         && ctx.bool_parameter("dryRun")?
@@ -257,6 +262,8 @@ pub(super) fn plan_revert(
             request.id, request.namespace
         ))))
     } else if overwritten.is_empty() {
+        // Nothing of the request is left. Fall back to the exact inverse, which is refused for a key that has
+        // changed since.
         plan_exact_inverse(view, request)
     } else {
         Ok(Err(Refusal::Overwritten(overwritten)))
@@ -269,6 +276,7 @@ fn plan_exact_inverse(view: &SnapshotView<'_>, request: &PublishRequest) -> Resu
     let mut history = History::new(view);
     let mut changes = Vec::new();
     for change in request.effective_changes() {
+        // A key for which the request wrote no new version has nothing to revert.
         let Some(published) = change.published_version.filter(|number| *number > change.base_version) else {
             continue;
         };
@@ -315,6 +323,7 @@ enum Reverted {
 struct Planner<'a, 'g, 'v> {
     gate: &'a Gate<'g, 'v>,
     history: History<'g, SnapshotView<'v>>,
+    /// The unfinished changes of the rollouts that concern `namespace`.
     withheld: Withheld,
     request: &'a PublishRequest,
     /// Where the revert is submitted.
@@ -328,6 +337,7 @@ impl Planner<'_, '_, '_> {
     /// own, or is permanent and has not failed. If there is none, or nothing of the request is left in it, the settled
     /// layer is used, since readers have that one until the rollout ends.
     fn revert_key(&mut self, change: &RequestedChange<'_>) -> Result<Reverted, ReadError> {
+        // A key without a stack has no unsettled layer, so all readers have its published one, `top`.
         let Some(stack) = self.history.stack(self.namespace, change.key, &self.withheld)? else {
             let top = self.history.top(self.namespace, change.key)?;
             return self.revert_in(&top, change);
@@ -335,7 +345,9 @@ impl Planner<'_, '_, '_> {
         let own_index = self.request.published_index();
         let outcomes = self.history.outcomes(self.namespace, change.key)?;
         let records_failures = self.gate.view.has(Feature::LastingFailures)?;
-        // A change that was stopped only for carrying the request has no failure of its own, and is fine without it.
+        // A change that was stopped only for carrying the request is not treated as failed: the revert repairs it.
+        // To carry the request is to keep one of its edits, as the next edit of a file usually does. `needs` records
+        // that, and `outcomes` has the versions that have failed themselves.
         let is_only_stopped = |layer: &Layer, stopped: &WithheldChange| {
             let carries_request = own_index.is_some_and(|index| stopped.needs.contains(&(change.key.clone(), index)));
             records_failures && carries_request && outcomes.failure_of(layer.original).is_none()
@@ -346,6 +358,7 @@ impl Planner<'_, '_, '_> {
         });
         match newest.map(|(layer, _)| self.revert_in(layer, change)).transpose()? {
             None | Some(Reverted::NothingLeft) => self.revert_in(&stack.settled, change),
+            // The newest layer has overwritten the request's lines, but the settled one may still have them.
             Some(overwritten @ Reverted::Overwritten(_)) => {
                 let settled = self.revert_in(&stack.settled, change)?;
                 let is_gone = matches!(settled, Reverted::NothingLeft | Reverted::Overwritten(_));
@@ -445,6 +458,8 @@ impl Planner<'_, '_, '_> {
         let is_own = |layer: &Layer| {
             *self.namespace == self.request.namespace && Some(layer.original) == change.published_version
         };
+        // Step down through the request's own layer and the later permanent ones. If the loop never runs, `layer` is
+        // older than the request, and there is nothing to return to.
         let mut beneath = layer.clone();
         while is_own(&beneath) || Some(beneath.index) > self.request.published_index() {
             if beneath.digest != digest {
@@ -460,6 +475,7 @@ impl Planner<'_, '_, '_> {
     /// Turns `target` into a change of the revert. The change expects the key's current last version.
     fn change_to(&mut self, key: &ConfigKey, target: Target) -> Result<KeyChange, ReadError> {
         let mut target = self.without_failures(key, target)?;
+        // The target is a deletion, which would uncover the inherited value.
         if matches!(&target, Target::Earlier(layer) if layer.digest.is_none() && !layer.is_lost)
             && let Some(value) = self.last_good_inherited(key)?
         {
@@ -473,6 +489,10 @@ impl Planner<'_, '_, '_> {
     }
 
     /// Takes the failed changes out of `target`, newest first. Reviewers are warned of any that cannot be taken out.
+    ///
+    /// A revert would otherwise publish a failed change again, if the request had been its fix. In a failure, `version`
+    /// is the failed version, `base` the one that it replaced, and `rollout` the namespace in whose rollout it failed.
+    /// A value repeats a failure if it is the failed value, or keeps all its edits while no other has delivered them.
     fn without_failures(&mut self, key: &ConfigKey, mut target: Target) -> Result<Target, ReadError> {
         let namespace = self.namespace;
         let outcomes = self.history.outcomes(namespace, key)?;
@@ -489,6 +509,8 @@ impl Planner<'_, '_, '_> {
                 }
             }
 
+            // A target from before the failure is free of it, and the failed version itself gives way to its base. Any
+            // other value may contain the failed edits, which a merge then takes out.
             let value = match &target {
                 Target::Earlier(layer) if layer.original < failure.version => continue,
                 Target::Earlier(layer) if layer.original == failure.version => {
@@ -509,7 +531,8 @@ impl Planner<'_, '_, '_> {
             }
         }
 
-        // A version can have failed although a later one has delivered its edits.
+        // A version can have failed although a later one has delivered its edits. If the target still has a failure,
+        // fall back to the last good layer, unless it has failed only in a descendant.
         if let Target::Earlier(layer) = &mut target
             && let Some(failure) = self.history.failure_in(namespace, key, layer)?
             && !failure.rollout.is_below(namespace)
@@ -525,6 +548,7 @@ impl Planner<'_, '_, '_> {
     /// settled value.
     fn last_good_inherited(&mut self, key: &ConfigKey) -> Result<Option<ConfigValue>, ReadError> {
         let own = self.history.layers(self.namespace, key, &self.withheld)?;
+        // Some readers are without the override already, or can be once a change ends.
         if own.iter().any(|layer| layer.digest.is_none()) {
             return Ok(None);
         }

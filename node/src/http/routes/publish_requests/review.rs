@@ -1,4 +1,7 @@
 //! Builds a request's review details: its diff, who has approved, who may approve, and what it is waiting for.
+//!
+//! An effect is what the request would change in the effective views of its namespace and the descendants. A request's
+//! base version is the version of a key that it was submitted against.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -56,6 +59,8 @@ pub(super) fn review_view(
         )
     };
 
+    // Clients learn of a conflict from `last_version` if the request has one key, and from `outdated_keys` if it is a
+    // change set. A closed change set reports neither.
     let (mut last_version, mut outdated_keys) = (None, Vec::new());
     let mut outdated = outdated_reason(view, request, effect)?;
     if let Some(reason) = &mut outdated {
@@ -83,6 +88,8 @@ pub(super) fn review_view(
         }
     }
 
+    // A key is also outdated if deleting it would now uncover another inherited value than at submission, or if it has
+    // changed since the request's `expectedRevision`.
     let outdated_deletions = effect
         .into_iter()
         .flat_map(|effect| request.keys_with_outdated_inheritance(effect));
@@ -95,6 +102,7 @@ pub(super) fn review_view(
         }
     }
 
+    // The baseline supplies the old side of each diff, which leaves out temporary changes.
     let mut baseline = Baseline::new(gate, &request.namespace)?.with_names(names);
     let key_diffs = request
         .effective_changes()
@@ -109,6 +117,7 @@ pub(super) fn review_view(
     };
 
     let is_open = !request.state.is_final();
+    // An unmet approver rule may belong to a descendant, whose name only its readers may see.
     let may_name = |path: &NamespacePath| !path.is_below(&request.namespace) || may_read(path);
     let approvals_missing = is_open.then(|| counted.missing());
     let unmet_rules = counted.unmet_rules.into_iter().filter(|_| is_open);
@@ -117,6 +126,7 @@ pub(super) fn review_view(
     Ok(ReviewView {
         reverts: super::reverted::target_of(gate.view, request)?,
         approvals_missing,
+        // The callers fill in the fields that are left empty here, since those depend on who asks.
         own_approval: None,
         reason_erased: None,
         comment_erased: None,
@@ -134,6 +144,7 @@ pub(super) fn review_view(
         conflicts: Vec::new(),
         impact: None,
         effective: inherited.map(|key_diff| key_diff.to_view(&request.namespace)).collect(),
+        // These are the temporary or withheld changes through which readers can have another value than the old side.
         unsettled: changes::unsettled_changes(&mut baseline, request, may_read)?,
         needs_admin: request.needs_admin(),
         waiting: waiting_view(view, request, effect, may_read)?,
@@ -141,6 +152,8 @@ pub(super) fn review_view(
     })
 }
 
+/// Describes an approver rule that is not met yet, and marks it if those who may still approve cannot meet it. The API
+/// keys of the request's authors are not among those.
 fn unmet_rule_view(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -173,6 +186,7 @@ pub(super) fn waiting_view(
     let descendant_freeze = effect
         .zip(cluster.as_deref())
         .and_then(|(effect, cluster)| blocking_freeze(request, effect, cluster, may_read));
+    // A freeze of the namespace or an ancestor is reported first, then that of a descendant, and last the schedule.
     Ok(match hold {
         Some(frozen @ Hold::Frozen(..)) => Some(describe_hold(request, frozen)),
         Some(Hold::Scheduled(_)) | None => descendant_freeze.or(hold.map(WaitingView::from_hold)),

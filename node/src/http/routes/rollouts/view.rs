@@ -63,11 +63,16 @@ pub(super) fn load(
         return Ok(None);
     };
 
+    // The scope says whose stages the ledger runs: those of HTTP readers, of projections, both or none. The plan has
+    // those stages.
     let plan = owner.settings.safeguards().into_plan(rollout.scope);
     let is_watch = rollout.scope == RolloutScope::Watch;
+    // A descendant's readers may belong to a nearer rollout.
     records.retain(|record| belongs_to(state.namespaces(), record, path));
 
     let (mut changes, mut undos, mut content_revision) = (Vec::new(), Vec::new(), 0);
+    // A change needs an earlier one if it keeps that one's edits, and cannot start without it. Assume that all queued
+    // changes start together, except those that a temporary value hides. What is still needed then explains the wait.
     let queued = rollout
         .changes
         .iter()
@@ -91,6 +96,7 @@ pub(super) fn load(
         changes.push(view);
     }
 
+    // Newest first. An inherited change gets no automatic undo from this rollout.
     for change in rollout.changes.iter().rev().filter(|it| it.namespace == *path) {
         undos.extend(automatic_undo(state, &lineage, change)?);
     }
@@ -102,6 +108,8 @@ pub(super) fn load(
         let timed_end = attempt.planned_end(&plan).filter(|_| audience == Audience::Public);
         attempt_view(attempt, timed_end, &records)
     });
+    // A batch is the log indexes of changes that could start together, and the best batch comes first. `false` means
+    // that this is no retry of failed changes.
     let batches = rollout.batches(iter_lineage(&lineage), false);
     let next = batches.first().filter(|batch| rollout.can_start(batch));
     let is_next = |change: &WithheldChange| next.is_some_and(|batch| batch.contains(&change.index));
@@ -122,6 +130,7 @@ pub(super) fn load(
                 .changes
                 .iter()
                 .all(|change| !is_next(change) || change.is_urgent || change.is_activation()),
+        // Only a rollout that restarts pods needs to tell the operator which values each stage gets.
         stage_views: if audience == Audience::Operator && plan.restarts_pods() {
             stage_views(state, path, rollout, &plan)?
         } else {
@@ -133,6 +142,7 @@ pub(super) fn load(
             stages: plan.stages.iter().map(|stage| stage.name.clone()).collect(),
             changes,
             covered: covered_views(state, &lineage, rollout)?,
+            // The handlers fill in `decided`, `carriers`, `observed` and `actions`.
             decided: Vec::new(),
             carriers: Vec::new(),
             attempt,
@@ -182,10 +192,14 @@ fn covered_views(
 ) -> Result<Vec<RolloutChangeView>, ReadError> {
     let mut history = History::new(state);
     let mut views = Vec::new();
+    // `covered` has the unfinished changes whose keys were all overwritten. `hidden_by` names the temporary changes
+    // that hide a change's values. Only such hidden changes are shown.
     for change in &rollout.covered {
         if change.hidden_by.is_empty() || change.is_activation() {
             continue;
         }
+        // Show only the keys for which a reader can still get this change's value. `layers` lists the states that a
+        // reader can get. One ledger entry can stand for several publishes, from `first_index` to `index`.
         let withheld = history.withheld_in(lineage);
         let mut keys = Vec::new();
         for key in change.bases.keys() {
@@ -211,6 +225,8 @@ fn covered_views(
 }
 
 /// Says what keeps the queued `change` from starting, apart from the running attempt.
+///
+/// `unmet_need` is an earlier withheld change whose values it includes, and which would not start with it.
 fn explain_wait(
     lineage: &[Arc<ConfigNamespace>],
     change: &WithheldChange,
@@ -260,6 +276,7 @@ fn explain_wait(
         ));
     }
 
+    // Only an activation has `kept_by`: the readers that got it in an earlier attempt, and keep it.
     change.kept_by.as_ref().map(|_| format!("it {KEPT}"))
 }
 
@@ -277,6 +294,7 @@ fn change_view(
         .transpose()?
         .flatten();
 
+    // An attempt has no stage during the bake.
     let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.stage.is_none());
     let (change_state, message) = match &change.state {
         HeldState::Running if is_baking => (RolloutChangeState::Baking, None),
@@ -339,6 +357,8 @@ fn automatic_undo(
     Ok(target.map(|(id, digest)| AutomaticUndo { index, id, digest }))
 }
 
+/// Describes the running attempt, and which of its selected pods have fetched its changes. `timed_end` is the end of
+/// the soak or bake as the nodes time it, and `None` for the operator.
 fn attempt_view(attempt: &Attempt, timed_end: Option<Timestamp>, records: &[ReaderRecord]) -> AttemptView {
     let fetched = records.iter().filter(|it| it.attempt == attempt.id);
     let fetched = fetched.filter_map(|it| attempt.find_pod(it.pod_uid.as_deref(), it.address));

@@ -9,6 +9,10 @@
 //!
 //! A part is one key of the `ConfigSet`, or its publishing options. An attribution is complete if recorded pushes
 //! account for every part.
+//!
+//! The manifest is the `ConfigSet` that the repository's files render to at one commit. The record of pushes is the
+//! forge's own log of who moved which branch. A `Move` is one step of a branch from one commit to another, with its
+//! push if that is recorded.
 
 use std::collections::BTreeSet;
 
@@ -51,6 +55,7 @@ pub(super) struct Subject<'a> {
     pub(super) base: Option<&'a ObjectId>,
     /// Takes the place of `base` for a change that replaces the live values.
     pub(super) live: Option<&'a Baseline>,
+    /// The manifest's files that the change renames. Earlier commits have them under their old paths.
     pub(super) renames: &'a [ChangedFile],
     /// How many pull requests were followed to get here.
     pub(super) depth: u8,
@@ -67,6 +72,7 @@ impl Subject<'_> {
     }
 }
 
+/// What the walk through a branch's pushes has found. `named_by_commits` uses it to leave out irrelevant commits.
 #[derive(Default)]
 struct Trace {
     found: Attribution,
@@ -93,6 +99,7 @@ impl Repository<'_> {
             let (span, merged_at) = (Span::of(pull, approved_at), pull.merged_at.unwrap_or_default());
             Box::pin(self.trace_branch(span, merged_at, subject)).await?
         } else {
+            // The pushes to a fork are not in this repository's record, so the attribution stays incomplete.
             (Trace::default(), Pushes::new(Recording::default()))
         };
         let mut named = Box::pin(self.named_by_commits(&commits, &trace, subject)).await?;
@@ -154,6 +161,7 @@ impl Repository<'_> {
     /// A part is open until the walk reaches a commit at which it has the value that the change replaces. The result is
     /// complete once no part is open, unless the writers of a move are unknown or its push was overruled.
     async fn trace(&self, branch: &str, moves: &[Move<'_>], subject: Subject<'_>) -> Result<Trace> {
+        // `is_known` stays true while a recorded push with known writers explains every change of an open part.
         let (mut trace, mut open, mut is_known) = (Trace::default(), subject.parts.clone(), true);
         for step in moves {
             // A branch's creation counts as a push from the merge base.
@@ -167,6 +175,8 @@ impl Repository<'_> {
             }
 
             if let Some(push) = step.push {
+                // The push itself becomes the change to attribute. `credit` names its pusher, or the writers of the
+                // pull requests that it merged.
                 let pushed = Subject {
                     parts: &changed,
                     last: step.to,
@@ -187,6 +197,8 @@ impl Repository<'_> {
             // An overruled push does not show that its writer still wants the change.
             let overruled = subject.overruled_parts(&changed, step.push);
             is_known &= overruled.is_empty();
+            // A changed part is closed if it had the replaced value before this move. An overruled one is closed too,
+            // since its attribution can no longer become complete.
             let unsettled = self.unsettled_parts(&(&changed - &overruled), from, subject).await?;
             for part in &changed - &unsettled {
                 open.remove(&part);
@@ -245,12 +257,14 @@ impl Repository<'_> {
             if is_unlisted || is_too_deep {
                 return Ok((Attribution::default(), false));
             }
+            // `is_exact` means that the pull requests lead from each part's value before the push to its value after.
             let (mut writers, is_exact) = Box::pin(self.attribute_merged(&pulls, pushed)).await?;
             if push.merged == Merged::QueueGroup {
                 // What is left over comes from a pull request of the group that is not listed yet.
                 writers.is_complete &= is_exact;
                 return Ok((writers, is_exact));
             }
+            // The push ends at the merge commit, so its pusher only merged, and is no writer.
             if is_exact && pulls.iter().all(|pull| pull.merge_commit().ok() == push.after) {
                 return Ok((writers, true));
             }
@@ -269,6 +283,8 @@ impl Repository<'_> {
             ..Attribution::default()
         };
         let from = pushed.base.unwrap_or(pushed.last);
+        // These collect the parts for which some pull request starts from the value before the push, and those for
+        // which one ends at the value after it.
         let mut same_before = Parts::new();
         let mut same_after = Parts::new();
         for pull in pulls {
@@ -299,9 +315,12 @@ impl Repository<'_> {
     /// Finds the pull requests into `branch` whose merge commits `push` added.
     async fn merged_by(&self, branch: &str, push: &Push) -> Result<Vec<PullRequest>> {
         let mut found = Vec::new();
+        // A push that creates the branch merges nothing into it.
         if push.before.is_none() {
             return Ok(found);
         }
+        // The list is sorted by last update, and a merge is an update. The search therefore ends at the first pull
+        // request that was last updated well before the push.
         let query = self.dialect.closed_query(branch);
         let mut pages = self.api.pages::<PullRequest>("pulls", &query, PULL_REQUESTS_PER_PAGE);
         while pages.has_next() && pages.pages_read() < MAX_MERGE_PAGES {
@@ -309,6 +328,7 @@ impl Repository<'_> {
                 let is_into_branch = pull.base.name == branch && pull.base.is_in(self.api.repository_id);
                 if is_into_branch && Box::pin(self.is_merged_by(&pull, push)).await? {
                     found.push(pull);
+                    // The forge says that this push merged a single pull request.
                     if push.merged == Merged::PullRequest {
                         return Ok(found);
                     }
@@ -365,6 +385,8 @@ impl Repository<'_> {
             pushed_commits(commits, &trace.merges),
             pushed_commits(commits, &trace.carried),
         );
+        // Commits up to a part's origin predate the change. Those that a merge brought in are attributed through their
+        // own pull requests.
         let mut earlier = Vec::new();
         for (part, origin) in &trace.origins {
             earlier.push((part, ancestors(commits, origin)));
@@ -386,6 +408,7 @@ impl Repository<'_> {
             }
             if !parts.is_empty() {
                 named.push(Account::to_user(commit.author.as_ref()));
+                // Whoever rebases a branch becomes the committer of its commits, without writing anything.
                 if !carried.contains(&commit.sha) {
                     named.push(Account::to_user(commit.committer.as_ref()));
                 }

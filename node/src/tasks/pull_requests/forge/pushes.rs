@@ -118,6 +118,9 @@ impl Pushes {
     }
 
     /// Returns how the head branch got to `last` by `ended_at`, newest first, as far back as is recorded.
+    ///
+    /// The moves form a chain, in which each ends at the commit where the newer one begins. For example, recorded
+    /// pushes from A to B and from C to D give three moves: C to D, B to C without a push, and A to B.
     pub(super) fn moves_back<'a>(
         &'a self,
         last: &'a ObjectId,
@@ -132,11 +135,14 @@ impl Pushes {
         let end = end.or_else(|| self.head.iter().rposition(|push| push.at <= ended_at));
         let (earlier, later) = self.head.split_at(end.map_or(0, |end| end + 1));
 
+        // A branch's name can be reused, so its history starts at the last creation before the pull request was opened.
         let is_start = |push: &Push| push.kind == PushKind::Creation && push.at <= self.with_lag(opened_at);
         let start = earlier.iter().rposition(is_start).unwrap_or(0);
         // Deleting and restoring a branch moves nothing.
         let is_move = |push: &&Push| push.kind == PushKind::Update || is_start(push);
         let mut remaining: Vec<_> = earlier.iter().skip(start).filter(is_move).collect();
+        // `remaining` has the pushes that the chain has yet to use, oldest first. `late` has those that are recorded
+        // after the push of `last`, but may have happened before it.
         let mut late: Vec<_> = later
             .iter()
             .filter(|it| it.kind == PushKind::Update && it.at <= ended_at)
@@ -146,12 +152,16 @@ impl Pushes {
         while let Some(&newest) = remaining.last() {
             // Pushes that are close in time can be recorded out of order.
             let continues = |push: &&Push| push.after.as_ref() == Some(current) && self.with_lag(push.at) >= newest.at;
+            // Prefer a push that ends at `current`, first from `remaining` and then from `late`. The oldest of
+            // `remaining` is taken only when it is the last one, since a creation would end the chain and hide the
+            // other pushes. If none fits, take the newest, which leaves a gap.
             let push = match (remaining.iter().rposition(continues), late.iter().position(continues)) {
                 (Some(index), _) if index > 0 || remaining.len() == 1 => remaining.remove(index),
                 (_, Some(index)) => late.remove(index),
                 _ => remaining.remove(remaining.len() - 1),
             };
 
+            // A push whose commits the record lacks ends the chain. Only the creation needs no earlier commit.
             let from = push.before.as_ref().filter(|_| push.kind == PushKind::Update);
             let Some(to) = push.after.as_ref().filter(|_| from.is_some() || is_start(push)) else {
                 break;
@@ -213,12 +223,16 @@ impl Pushes {
     pub(super) fn tips_at(&self, at: Timestamp, commit: &ObjectId, merge: &ObjectId) -> Option<Vec<TipRange<'_>>> {
         let latest = self.with_lag(at);
         // What was pushed before the reviewed commit was also pushed before the review.
+        // So a push to the base branch is certainly earlier if its time says so, or if it is within the lag and has a
+        // lower sequence number than the push of `commit`.
         let reviewed = self.first_push(commit).map_or(0, |push| push.sequence);
         let is_earlier = |push: &&Push| push.at < at || (push.at <= latest && push.sequence < reviewed);
         let (mut from, mut tips) = (None, Vec::new());
         if let Some(push) = self.base.iter().take_while(is_earlier).last() {
             from = Some(push.after.as_ref()?);
         }
+        // The review may have come just before any of the other pushes, up to the first that is certainly later, or the
+        // merge. If the record has neither, it is not complete yet.
         for push in self.base.iter().skip_while(is_earlier) {
             tips.push((from, push.before.as_ref()?));
             if push.at > latest || push.after.as_ref() == Some(merge) {
