@@ -6,6 +6,11 @@
 //! 4. `status` and `events` report the result.
 //!
 //! A finished request is then archived, and leaves the watch.
+//!
+//! The *view* is the request as the nodes have recorded it, and a `RequestSummary` is the reduced object in the watch
+//! cache. A request is *final* once it is published or closed, and *delivering* while a rollout may still change its
+//! `Delivered` condition. It is *synced* if `synced_requests` remembers the resource version and the view for which its
+//! status was computed. A reconcile is skipped while both stay the same.
 
 mod approvals;
 pub(crate) mod archive;
@@ -66,6 +71,7 @@ pub async fn run(
     // requests that are being rolled out.
     let caches = context.stores().clone();
     let namespace_dependents = move |config_namespace: &ConfigNamespace| {
+        // Tells whether its cluster ID, revision or freeze has changed since the previous event.
         let change = revisions.record(config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
         let crash_looping = delivery::crash_looping_revisions(config_namespace).unwrap_or_default();
@@ -87,6 +93,8 @@ pub async fn run(
                 return true;
             }
 
+            // Pods can begin to crash after the bake. That changes neither the request's object nor its view, so the
+            // request must also be forgotten as synced.
             let mut steps = summary.status.recorded.iter();
             let is_crash_looping = steps.any(|step| crash_looping.contains(&step.index));
             if is_crash_looping {
@@ -148,6 +156,7 @@ async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Resul
         context.backoffs.reset(&uid);
         return Ok(action);
     }
+    // The request is now queued, and the queue triggers it again when its turn comes.
     if !context.request_queue().admit_or_enqueue(&summary) {
         return Ok(Action::requeue(RESYNC_INTERVAL));
     }
@@ -181,14 +190,17 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
         return Some(Action::await_change());
     }
     let (synced, now) = (context.synced_requests(), jiff::Timestamp::now());
+    // The progress of a rollout is in the status of `ConfigNamespace`s, which this check does not compare.
     if summary.status.is_delivering || !synced.is_unchanged(uid, summary.resource_version().as_deref()) {
         return None;
     }
 
     let mut archive_delay = None;
     if summary.is_final() {
+        // Without a delay, the request is due to be archived, which only a full reconcile does.
         archive_delay = Some(archive::delay(summary, context.stores(), now)?);
         let may_be_undone = summary.is_undoable(now) || summary.latest_undo_until().is_some_and(|end| now <= end);
+        // An undo over HTTP changes only the view, so the nodes are asked below for as long as one is possible.
         if !may_be_undone {
             return archive_delay.map(Action::requeue);
         }
@@ -208,11 +220,14 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
     delay.filter(|_| is_current).map(Action::requeue)
 }
 
+/// Whether the request's cluster is known to be down. If so, this also arranges for the request to be triggered when
+/// the cluster is back, so it needs no backoff.
 fn waits_for_cluster(summary: &RequestSummary, context: &Context) -> bool {
     let cluster = context.stores().cluster_of(summary);
     cluster.is_some_and(|cluster| context.waits_for(&cluster))
 }
 
+/// Runs the four steps, and then deletes the object for an erasure, requeues it, or archives it.
 async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Result<Requeue, Error> {
     let (now, uid) = (conditions::now(), summary.uid().unwrap_or_default());
     let (observed, client) = match observe::observe(summary, context).await? {
@@ -229,15 +244,19 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let plan = plan::plan(&observed);
     let result = execute::execute(&plan, &observed, client.as_ref(), context).await;
     let (old, read_version) = (observed.object.status.as_ref(), observed.object.resource_version());
+    // If admission cannot sign, the status says so before the error is returned and retried.
     if let Err(Error::Unsigned { reason, message }) = &result
         && let Some(status) = status::awaiting_signature_status(&observed, Cause::from_code(reason, message), &now)
     {
         status::write(summary, read_version.clone(), old, &status, context).await?;
     }
     let result = result?;
+    // The resource version at which the object has the computed status. It stays `None` if there is no such status, or
+    // if someone else has written in between, perhaps a new review.
     let mut written_version = None;
     if let Some(mut status) = status::compute_status(&observed, &plan, &result, &now) {
         let view = result.request.as_ref();
+        // Adds the `Delivered` condition, and tells whether a temporary change has just expired before its rollout.
         let expired_in_queue =
             delivery::add_to_request_status(&mut status, &observed.object, view, client.as_ref(), context).await?;
         written_version = status::write(summary, read_version.clone(), old, &status, context).await?;
@@ -246,12 +265,14 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
         }
     }
     let view = result.request.as_ref();
+    // The request of a `ConfigSet` is deleted if it holds something erased. The result is true if that must wait.
     if let Some(view) = view
         && Box::pin(erased::delete_or_postpone(summary, view, context)).await?
     {
         return Ok(Requeue::Backoff);
     }
 
+    // A synced request skips its reconciles, so one that still has something to retry must not be marked as synced.
     if let (Some(version), Some(view)) = (&written_version, view)
         && !result.needs_timed_retry()
         && !matches!(plan, Plan::Wait(_))

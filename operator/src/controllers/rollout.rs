@@ -13,6 +13,10 @@
 //! and only monitors. `status.rollout`, `status.projections` and `status.watch` are the accepted copies of these
 //! settings, not progress. The progress of all three kinds is in `status.watchProgress`, despite its name, and
 //! `status.rollouts` has one entry for each projection that is rolled out.
+//!
+//! The *legacy* planner runs the projections' rollouts and the watch by itself, until it has handed them over to the
+//! ledger. The ledger's *scope* says which of the three kinds it runs so far. This controller also runs the deploy
+//! controller, which handles edits of adopted `ConfigMap`s by Helm and similar tools.
 
 mod execute;
 mod legacy;
@@ -96,16 +100,19 @@ fn has_rollout_work(status: &ConfigNamespaceStatus) -> bool {
 }
 
 async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>, resting: Resting) -> Result<Action, Error> {
+    // A rollout that was left to the periodic survey of `resting` must qualify for that again; see `advance`.
     resting.forget(&cached.uid().unwrap_or_default());
     if !cached.status.as_ref().is_some_and(has_rollout_work) {
         return Ok(Action::await_change());
     }
     let started = Instant::now();
     let work = Box::pin(reconcile_rollouts(&cached, &context, &resting));
+    // The work is dropped if the renewal of the leader election Lease is overdue, since its plan may be stale by then.
     let Some(result) = context.tenure.run_or_drop(work).await else {
         return Ok(Action::requeue(MIN_REQUEUE_DELAY));
     };
-    // A projection can begin and end between two sweeps, or end while this reconcile writes one of its copies.
+    // Tells the periodic sweep which `ConfigMap`s may have copies to clean up later. It cannot find that out alone: a
+    // projection can begin and end between two sweeps, or end while this reconcile writes one of its copies.
     context.projections.note_originals(&cached);
     context
         .metrics
@@ -115,6 +122,7 @@ async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>, resting:
 
 /// Advances every rollout and the watch of one namespace, and returns the delay until the next reconcile.
 async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting: &Resting) -> Result<Duration, Error> {
+    // The object is read from the API server, because stale progress from the cache could repeat a stage.
     let api = context.namespaced_api::<ConfigNamespace>(&cached.namespace().unwrap_or_default());
     let found = api.get_opt(&cached.name_any()).await;
     let found = found.map_err(Error::kubernetes("read the progress of rollouts"))?;
@@ -147,7 +155,8 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting
     };
     // A deploy that cannot go on must not hold up an undo, so its error is returned last.
     let deploy_delay = Box::pin(deploy::reconcile(&deploy_owner)).await;
-    // Only deploys can go on without the nodes.
+    // Only deploys can go on without the nodes. If the cluster is known to be down, `waits_for` has the object
+    // triggered when it is back, so it needs no quick retry.
     let is_unread = !matches!(claimed, Ok(Ok(_)));
     if is_unread && context.waits_for(&ClusterNames::referred_to_by(&object)) {
         return Ok(deploy_delay?.unwrap_or(IDLE_POLL_INTERVAL));
@@ -183,6 +192,7 @@ async fn advance_all(
 
     let cluster_id = owner.cluster_id;
     let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
+    // `None` means that the namespace has no ledger. Older nodes may refuse the question, which counts as the same.
     let state = match owner.node_client.get_rollout(&owner.path).await {
         Err(error) if has_older_nodes && !error.is_transient() => None,
         state => state.map_err(Error::node("read a rollout"))?,
@@ -193,13 +203,15 @@ async fn advance_all(
     if let Some(state) = state {
         results.push(
             match Box::pin(advance(owner, declared, state, &mut progress, resting)).await {
+                // Each result is a requeue delay: zero to plan again at once, or `None` if nothing is awaited.
                 Err(Error::RolloutMoved) => Ok(Some(Duration::ZERO)),
                 result => result,
             },
         );
     }
 
-    // The oldest nodes do not even store the settings.
+    // The legacy planner runs whatever the ledger's scope lacks. The oldest nodes do not even store the settings, so
+    // `awaits_handover` is false for them.
     if declared.settings.safeguards().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
         let declared_at = saturating_i64(declared.revision);
         results.extend(Box::pin(legacy::advance(owner, cluster_id, declared_at, &mut progress)).await);
@@ -216,6 +228,7 @@ async fn advance_all(
     // A rollout's error is returned only now, so that it holds up neither the others nor the cleanup.
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
     let uid = owner.object.uid().unwrap_or_default();
+    // A resting rollout is woken by the survey, and needs only a rare requeue.
     let longest = resting
         .get_with(&uid, |_| resting::MAX_REST)
         .unwrap_or(IDLE_POLL_INTERVAL);
@@ -240,7 +253,10 @@ async fn read_claimed_namespace(
         .ok_or(STALLED_POLL_INTERVAL))
 }
 
-/// Advances the namespace's ledger, and returns the requeue delay.
+/// Observes, plans and executes one run for the namespace's ledger, and returns the requeue delay.
+///
+/// `declared` has the settings as the nodes store them, and `state` is the ledger. `plan` joins those settings into one
+/// list of stages, whereas `planned` is the planner's output.
 async fn advance(
     owner: &RolloutOwner<'_>,
     declared: &Declared,
@@ -264,6 +280,7 @@ async fn advance(
     );
     let own = stored.rollout.get_or_insert_default();
     own.covers_all = covers_all;
+    // There is nothing to observe while the object's accepted settings differ from those of the nodes.
     let Some(observed) = owner.observe_ledger(plan, state, stored, &progress.rollouts).await? else {
         return Ok(Some(RETRY_DELAY));
     };
@@ -273,6 +290,7 @@ async fn advance(
         .await?;
     let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
     if has_older_nodes {
+        // Replaces the moves that older nodes do not know.
         legacy::downgrade(&observed, &mut actions.steps);
     }
 
@@ -281,12 +299,14 @@ async fn advance(
     let statuses = (planned.progress, planned.mirrors);
     let has_moved = execute::execute(owner, &observed.stored_progress, statuses, actions.steps, progress).await?;
 
+    // The observation only lets the nodes display pods and checks, so failing to send it is no error.
     if let Some(observation) = planned.observation.as_ref().filter(|_| !has_older_nodes)
         && let Err(error) = owner.node_client.report_observation(&owner.path, observation).await
     {
         tracing::debug!(%error, "cannot report the pods of a rollout");
     }
 
+    // The survey compares only resource versions, so `cover` checks that those would show any change of a workload.
     if is_settled
         && let Some(observation) = planned.observation
         && progress

@@ -3,6 +3,11 @@
 //!
 //! Admission stamps the request for the edit that `find_write_kind` returns, and the operator creates it with
 //! `build_request`. The plugin uses the same functions for `diff -f` and `render`.
+//!
+//! An *edit* is a write of a set that needs a request. Admission records it in `spec.edit`, with its author's stamp and
+//! the keys that it prunes (deletes). `terms` are the publishing options. A key's *stored* name is the spelling that
+//! the nodes use, which may differ from the written one for a nested key. The operator *renews* an edit by having it
+//! stamped again with other deletions, as when a key moves to another set.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,6 +65,7 @@ fn sorted_entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
     all
 }
 
+/// Whether `value` is null, or has a null at any depth.
 pub fn has_null(value: &Value) -> bool {
     match value {
         Value::Null => true,
@@ -322,7 +328,10 @@ pub enum RenewalScope {
     StampedKeys,
 }
 
-/// Returns `None` if the last edit of `spec` cannot be renewed.
+/// Returns which deletions a renewal of the last edit may have: any in the first hour, and later no new ones.
+///
+/// `None` if the edit cannot be renewed: the set has no `prune`, the edit has no count of `renewals` because it was
+/// made without `prune` or by an earlier release, or that count has reached its limit.
 pub fn renewal_scope(spec: &ConfigSetSpec, now: Timestamp) -> Option<RenewalScope> {
     const MAX_RENEWALS: i32 = 32;
     const RECENT_MILLIS: i64 = 60 * 60 * 1000;

@@ -42,15 +42,23 @@ fn refusal_event(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Opti
     is_new.then(|| EventSpec::warning(&stalled.reason, "Submit".to_owned(), stalled.message.clone()))
 }
 
+/// Builds the Event for one entry of `status.recorded`.
+///
+/// The step `Published` has three meanings: an approved change, an unreviewed change, or a request for values that were
+/// already live. The rest of `status` tells them apart, so the order of the arms matters. Only a change set has
+/// `base_versions`, which lists the keys that it changes.
 fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
     let (kind, actor, term, index) = (&step.step, &step.actor, step.term, step.index);
     let counted = status.counted_approvals.unwrap_or(0);
     let required = status.required_approvals.unwrap_or(0);
+    // Versions start at 1, so 0 means that there is none.
     let version = status.published_version.unwrap_or(0);
 
     let is_approval = |step: &RecordedStep| step.step.parse() == Ok(StepKind::Approved);
     let is_approved = status.recorded.iter().any(is_approval) || !status.pull_requests.is_empty();
     let is_already_applied = status.conditions.iter().any(|it| it.reason == Reason::AlreadyApplied);
+    // A request for values that are already live is closed by the log entry that opens it. One that is published by a
+    // later entry, and needs no approval, is an unreviewed change.
     let earlier_submission = status.recorded.first().filter(|first| first.index < index);
     let unreviewed_submission = earlier_submission.filter(|_| status.required_approvals == Some(0));
 
@@ -123,6 +131,8 @@ fn pull_request_event(pull: &PullRequestStatus) -> EventSpec {
     )
 }
 
+/// The nodes undo a request in their own name when a temporary change expires. `expired_in_queue` says that it was
+/// still waiting for its rollout then, which makes the Event a warning.
 fn undo_event(Undone { by, time: _, comment }: &Undone, expired_in_queue: bool) -> EventSpec {
     if *by == Principal::nodes().to_string() {
         if expired_in_queue {

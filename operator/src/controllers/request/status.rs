@@ -1,4 +1,9 @@
 //! The status step: copies the cluster's view of a request into its status. It never changes `status.reviews`.
+//!
+//! The *view* is the request as the nodes have recorded it, and `result.request` is that view after this reconcile's
+//! commands. It is `None` if the nodes do not have the request, or cannot be asked. `result.rejection` is why they have
+//! refused the submission; a reviewer's rejection is a state of the view instead. An *obstacle* is a refusal because
+//! another change has not finished its rollout, which the operator keeps retrying.
 
 use confman_api::internal::{Operation, PublishRequestView, RequestState, StepKind};
 use confman_api::principal::Principal;
@@ -35,6 +40,9 @@ pub(super) const NOT_LIVE_MESSAGE: &str = "its value was changed since and is no
                                    keep the value in a ConfigSet";
 
 /// Computes the new status, or returns `None` if the stored one should be left unchanged.
+///
+/// With a view, the status is a copy of it. Without one, a request that the nodes had accepted keeps its last known
+/// state while it waits. Any other keeps only its reviews, and gets conditions that say why the nodes lack it.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -48,6 +56,7 @@ pub(super) fn compute_status(
     };
 
     let desired = match (plan, &result.request, &result.rejection) {
+        // The object is going away, or there is neither a view nor a refusal to report.
         (Plan::Deleting, _, _) | (Plan::Submit(_) | Plan::Close | Plan::Relay(_), None, None) => return None,
         (Plan::Wait(Cause { reason, message }), _, _) if *reason == Reason::NamespaceMissing && is_open(&old) => {
             let message = format!(
@@ -123,7 +132,10 @@ fn plain_secret_message(observed: &Observed, refusal: &str) -> String {
     )
 }
 
-/// Whoever recreates a `ConfigSet` becomes its author, and a backup tool should not get a role for that.
+/// Adds advice to the nodes' refusal of a requester who lacks the editor role.
+///
+/// For a `ConfigSet`, it first suggests that an editor resubmits. Whoever recreates a set becomes its author, so the
+/// requester may be a backup tool, which should not be given the role.
 fn forbidden_message(observed: &Observed, refusal: &str) -> String {
     let spec = &observed.object.spec;
     let name = &spec.namespace_ref.name;
@@ -191,10 +203,15 @@ fn to_status_warnings(warnings: &[Warning]) -> Vec<confman_crds::Warning> {
     listed.collect()
 }
 
+/// Overwrites the fields of `status` that mirror the view, which excludes its conditions and reviews.
+///
+/// `status` must start as the stored status, because the diff and the warnings can outlast those of the view. The check
+/// of archived requests also calls this, and reopens a request if anything changes.
 pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let (counted, required) = approvals::counts(request);
-    // Earlier releases wrote nested keys without slashes. Convert them, so that the spelling alone does not count as a
-    // change of the diff.
+    // The stored diff of a request that was already closed, to find out below whether the new diff hides more. Earlier
+    // releases wrote nested keys without slashes. Convert them, so that the spelling alone does not count as a change
+    // of the diff.
     let decided_diff = status.diff.clone().filter(|_| !is_open(status)).map(show_keys);
 
     status.state = Some(request.state.to_string());
@@ -400,8 +417,11 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
     })
 }
 
+/// Returns the `Approved` condition of an open request, whose reason says what it waits for. An obstacle comes first,
+/// then an outdated request, and then the remaining causes.
 fn approved_condition(request: &PublishRequestView, obstacle: Option<Cause>) -> ConditionSpec {
     let is_approved = request.state == RequestState::Approved;
+    // A schedule or a freeze that delays publishing.
     let publish_hold = request.review.as_ref().and_then(|review| review.waiting.as_ref());
     let unmet = approvals::describe_unmet(request);
     let status = if is_approved { "True" } else { "Unknown" };
@@ -437,7 +457,10 @@ fn approved_condition(request: &PublishRequestView, obstacle: Option<Cause>) -> 
     cause.condition("Approved", status)
 }
 
-/// A request for values that are already live has no approvers either, but the log entry that opens it also closes it.
+/// Whether the request has published a change without needing any approval.
+///
+/// A request for values that are already live has no approvers either. It is told apart by being opened and closed in
+/// the same log entry.
 fn was_published_unreviewed(request: &PublishRequestView) -> bool {
     let opened_at = request.steps.first().map(|step| step.position.index);
     let is_later_publish = |step: &StepView| step.kind == StepKind::Published && Some(step.position.index) != opened_at;
@@ -472,7 +495,10 @@ fn published_message(request: &PublishRequestView) -> String {
     }
 }
 
-/// Argo CD, Flux and Helm recreate the objects of old manifests, which is no error. A person or script expects an effect.
+/// Returns the conditions of a request that repeats one which was published before, and so has published nothing.
+///
+/// It is `Ready` if Argo CD, Flux or Helm manages it, since they recreate the objects of old manifests, which is no
+/// error. A person or script expects an effect, and gets `Ready=False`.
 fn already_applied_conditions(observed: &Observed, request: &PublishRequestView) -> Vec<ConditionSpec> {
     let version = request
         .published_version
@@ -511,7 +537,8 @@ pub(super) async fn write(
     patch::patch_status_with_version(&api, summary, read_version, old, &with_summary(status)).await
 }
 
-/// The summary has a state of its own, because programs take an unset `status.state` to mean "not accepted".
+/// Adds `status.summary`, which `kubectl get` shows. It has a state of its own, because programs take an unset
+/// `status.state` to mean "not accepted".
 fn with_summary(status: &PublishRequestStatus) -> PublishRequestStatus {
     let state = match status.state.as_deref() {
         Some(state) => state,

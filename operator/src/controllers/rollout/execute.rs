@@ -1,4 +1,8 @@
 //! The execute step: stores the progress of a rollout or watch, and then performs its steps.
+//!
+//! A *move* asks the nodes to change their ledger of unfinished changes, such as to start the next stage. `next` is the
+//! new `status.watchProgress` and `old` the one before, `mirrors` are the new entries of `status.rollouts`, and
+//! `progress` is what the API server has stored of both. `own` is `next.rollout`, the operator's record of the ledger.
 
 use std::collections::BTreeSet;
 
@@ -61,6 +65,9 @@ pub(super) async fn delete_unused(
 }
 
 /// Stores `next` and `mirrors`, and then performs `steps`. Returns whether to plan again at once.
+///
+/// The status is stored first, so that a restarted operator knows of every write that may have happened. It is stored
+/// again after each step that has changed it, as with a denial or an answered undo.
 pub(super) async fn execute(
     owner: &RolloutOwner<'_>,
     old: &WatchProgress,
@@ -101,6 +108,7 @@ pub(super) async fn execute(
 
             Step::Undo { id, digest, cause } => {
                 let rejection = undo_request(owner, &id, digest, &cause).await?;
+                // Whether accepted or refused, the undo leaves both lists from which the planner would send it again.
                 blame::forget_untested(&mut next.workloads, id.as_str());
                 blame::record_undo(
                     &mut next.pending_undos,
@@ -125,6 +133,7 @@ pub(super) async fn execute(
         progress.store(Some(&next), &mirrors, owner).await?;
     }
 
+    // The next plan can act on either at once: pods are restarted only after their `ConfigMap` is seen to be written.
     Ok(has_moved || has_written)
 }
 
@@ -196,16 +205,22 @@ async fn evict(owner: &RolloutOwner<'_>, name: &str, uid: &str) -> Result<Option
 }
 
 /// Asks the nodes to take `step`, and records the result in `own`. Returns whether to plan again at once.
+///
+/// The command names the revision of the ledger that was planned from. If it is refused and the ledger has changed
+/// since, the plan was only outdated. Any other refusal is reported, and is not retried at once.
 async fn move_rollout(owner: &RolloutOwner<'_>, step: RolloutStep, own: &mut ReaderProgress) -> Result<bool, Error> {
     let command = MoveRollout {
         namespace: owner.path.clone(),
         revision: own.revision.unsigned_abs(),
         step,
+        // The Raft leader chooses the changes that start or keep running.
         batch: None,
     };
     let response = owner.node_client.move_rollout(&command).await;
     match (classify_response(response, "move a rollout")?, command.step) {
+        // These only inform the nodes, and leave the rest of the plan valid.
         (CommandResult::Accepted(_), RolloutStep::Report { .. } | RolloutStep::AwaitPods { .. }) => Ok(false),
+        // Copying the annotation's value marks it as handled.
         (CommandResult::Accepted(_), RolloutStep::Retry) => {
             own.retry_annotation = owner.object.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned();
             Ok(true)
@@ -251,6 +266,8 @@ pub(super) fn restart_denial(target: &str, response: kube::Result<()>) -> Result
     }
 }
 
+/// Starts a rolling restart by setting the annotation of the pod template to `restart`, or removing it if that is
+/// empty. Does nothing for an Argo `Rollout`.
 pub(super) async fn set_restart_annotation(
     namespace: &str,
     workload: &WorkloadRef,

@@ -1,4 +1,9 @@
 //! The observe step: reads publications, `ConfigMap`s, workloads, pods and metrics for the planners.
+//!
+//! The *ledger* is the nodes' list of the changes that have not finished their rollout. A stage's *view* is the last
+//! good values plus the running changes that it gets, and the nodes *render* a view into the files of a projection. A
+//! *publication* is their description of one publish. A *copy* is a `ConfigMap` for canary pods only, whereas `Canary`
+//! and `observe_canaries` mean descendant namespaces that a stage selects.
 
 mod diagnostics;
 pub(super) mod pod;
@@ -49,6 +54,7 @@ pub(super) struct RolloutOwner<'a> {
     pub(super) cluster_id: &'a str,
     pub(super) node_client: &'a OperatorClient,
     pub(super) context: &'a Context,
+    /// The resource versions of the unwatched objects that were read, by which `resting` notices a change later.
     pub(super) versions: Versions,
 }
 
@@ -102,6 +108,8 @@ impl<'a> RolloutOwner<'a> {
                 .iter()
                 .filter_map(|stage| stage.config_maps.get(name));
             let mut config_maps: Vec<_> = stages.map(|stage| stage.config_map.clone()).collect();
+            // A projection without stages of its own has one `ConfigMap`. The rollout writes it only if a stage of
+            // `spec.rollout` has `restart`.
             config_maps.extend((projection.rollout.is_none() && has_restart_stage).then(|| name.clone()));
             if !config_maps.is_empty() {
                 let stored = stored_rollouts.iter().find(|stored| stored.config_map_name == *name);
@@ -113,6 +121,7 @@ impl<'a> RolloutOwner<'a> {
         if let Some(oldest) = observed.state.view.changes.first()
             && observed.needs_publications()
         {
+            // The list begins after this index. The argument `true` includes the publishes of ancestors.
             let after = oldest.first_index.unwrap_or(oldest.index).saturating_sub(1);
             let listed = self
                 .node_client
@@ -124,7 +133,10 @@ impl<'a> RolloutOwner<'a> {
         Ok(Some(observed))
     }
 
+    /// Finds out whether admission can point new pods at a copy. That needs the label `confman.io/canary=true` on the
+    /// Kubernetes namespace, and the pod webhook.
     async fn read_pod_admission(&self) -> Result<PodAdmission, Error> {
+        // Only a stage with `restart` uses copies, and only of projections.
         if self.object.spec.projections.is_empty() || !has_restart_stage(&self.object.spec) {
             return Ok(PodAdmission::Off);
         }
@@ -202,11 +214,14 @@ impl<'a> RolloutOwner<'a> {
             self.render(projection, state, view.changes.clone(), &mut found).await?;
         }
         let is_new = found.is_new(self.object);
+        // In these cases, the planner also needs the files as they will be once the queued changes are delivered: to
+        // await first values, to keep changes queued during a deploy, or to tell whether a hold will end.
         if is_new || found.is_updating || found.has_foreign_config_map(self.object, state) {
             self.render(projection, state, unfailed_changes(state), &mut found)
                 .await?;
         }
 
+        // None of the `ConfigMap`s exists. Decide whether to create them now, or to wait for their first values.
         if let Some(last_good) = found.last_good(state)
             && found.is_missing()
         {
@@ -248,6 +263,8 @@ impl<'a> RolloutOwner<'a> {
                 self.context,
             )
             .await?;
+            // The last stage's `ConfigMap` may have deploys that the nodes lack so far. They are merged into every
+            // view, so that no write reverts them.
             let shared = found
                 .config_maps
                 .last()
@@ -312,6 +329,7 @@ impl<'a> RolloutOwner<'a> {
             };
             facts.workloads.extend(found.map(|found| (name.clone(), found)));
         }
+        // No listed workload exists. Running pods that use the `ConfigMap`s tell a wrong name from a first install.
         if !names.is_empty() && facts.workloads.is_empty() && !self.object.spec.projections.is_empty() {
             facts.used_config_maps = self.list_used_config_maps().await?;
         }

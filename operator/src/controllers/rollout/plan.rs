@@ -8,6 +8,12 @@
 //! some changes through the stages and the bake. Changes can leave it early in two ways: *blamed* ones have failed,
 //! while *requeued* ones are taken from the pods and start again later. An *ordinary* change is neither urgent nor an
 //! activation.
+//!
+//! A `Member` is a workload that a stage or the watch lists. A stage's *view* is the last good values plus the running
+//! changes that it gets. A *copy* is a `ConfigMap` with that view for canary pods only, while the *shared* `ConfigMap`
+//! is the one that the pod template names. `progress` is the next `status.watchProgress`, and `own` its field
+//! `rollout`, the operator's record of the ledger. The `was_*` fields and `template` of a workload's status are its
+//! *baseline*: how it was doing before it got the changes.
 
 mod assessment;
 mod baseline;
@@ -77,6 +83,8 @@ enum Move {
     MakeWay,
 }
 
+/// Returns the next status and the steps to take. The order of the calls matters, since each reads what the earlier
+/// ones have recorded.
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions) {
     let mut actions = Actions::default();
 
@@ -90,6 +98,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
         return (Planned::default(), actions);
     }
 
+    // Plans the write of each `ConfigMap`, and describes it in `maps`.
     let mut maps = Vec::new();
     let mut mirrors = Vec::new();
     for projection in &observed.projections {
@@ -99,8 +108,11 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     let mut progress = observed.stored_progress.clone();
     let mut own = progress.rollout.take().unwrap_or_default();
     let mut members = members::describe(observed, facts, &maps, &mut own);
+    // Marks the workloads that seem to get no values at all, which could not test a change.
     connection::update(observed, &mut members, &mut own, facts.now);
+    // Plans the writes and deletions of copies, and tells why one cannot be written.
     let copy_blocker = copies::plan(observed, &maps, &members, &mut own, &mut actions);
+    // Why ordinary changes must stay queued: the label for pod admission was lost, or a deploy is replacing the pods.
     let obstacle = isolation::find_obstacle(observed, &mut own);
 
     let mut pass = Pass {
@@ -112,6 +124,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
         actions,
     };
     pass.decide_evidence();
+    // Copies the ledger into `own`, resets the timers for a new stage or attempt, and updates the baselines.
     pass.follow_nodes();
 
     let write_blocker = mirrors
@@ -120,9 +133,13 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
         .or(copy_blocker);
     let mut values = pass.members.iter().flat_map(|member| &member.values);
     let has_copies = values.all(|values| values.copied.is_empty() || values.available_since.is_some());
+    // A held `ConfigMap` keeps its content after a restore. `is_held` is true only if no change in the ledger will end
+    // a hold.
     let holds = maps.iter().filter_map(|map| map.hold);
     let is_held = holds::blocks_queue(holds.clone());
     let is_change_hidden = is_held && holds.clone().any(|hold| hold.hides_change);
+    // Whether starting pods get what their stage should have. The soak cannot begin or end until they do. A deferred
+    // `ConfigMap` keeps its files on purpose, and so is not waited for.
     let is_written = has_copies && !is_change_hidden && maps.iter().all(|map| map.is_written || map.is_deferred);
 
     let soak = pass.deliver(is_written, write_blocker.is_some());
@@ -133,6 +150,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     }
 
     pass.plan_undos();
+    // A change that was delivered at zero replicas can still be undone if the first pods fail on it.
     let late_undos = pass.monitor_untested();
     pass.actions.steps.extend(late_undos);
 
@@ -165,7 +183,9 @@ fn are_older_pods_healthy(member: &Member<'_>) -> bool {
 }
 
 impl Pass<'_> {
-    /// Brings the pods in line with the ledger, and monitors them.
+    /// Brings the pods in line with the ledger, and monitors them. Returns the state of the soak or bake timer.
+    ///
+    /// Monitoring also proposes the moves that pass a stage, and records a failure for `next_move` to act on.
     fn deliver(&mut self, is_written: bool, is_unwritable: bool) -> Soak {
         let observed = self.observed;
         let is_failing = self.failing().next().is_some();
@@ -175,9 +195,11 @@ impl Pass<'_> {
         if let Some(cause) = step_back {
             self.requeue(cause);
         }
+        // The changes are about to be blamed or requeued, so no further pod must be restarted for them.
         if is_failing || step_back.is_some() {
             return Soak::default();
         }
+        // For each member, why it has fewer canary pods than its stage asks for, if it does.
         let mut shortfalls = Vec::new();
         for member in &mut self.members {
             shortfalls.push(restarts::plan(
@@ -198,6 +220,7 @@ impl Pass<'_> {
         self.monitor(attempt, &shortfalls, &unfetched, is_written)
     }
 
+    /// Works out which pods have the running changes. It must run again after restarts or fetches have been recorded.
     fn decide_evidence(&mut self) {
         for member in &mut self.members {
             evidence::decide(self.observed, &self.own, member);
@@ -213,6 +236,8 @@ impl Pass<'_> {
         if isolation::is_overtaken_by_deploy(self.observed) {
             return Some("a deploy is replacing the pods");
         }
+        // Without copies, any pod that starts gets the changes from the shared `ConfigMap`. They must not stay there
+        // while a workload is unusable, such as one that is missing or has not opted in.
         let is_shared = !attempt.is_for_everyone && !self.own.uses_copies && !self.observed.projections.is_empty();
         let is_unusable = |member: &Member<'_>| member.group.has_restart() && member.workload.is_err();
         (is_shared && self.members.iter().any(is_unusable)).then_some("a workload cannot test them")
@@ -236,10 +261,12 @@ impl Pass<'_> {
                 .take_if(|_| self.own.changes.iter().all(|change| change.failed));
             health::set_resting_status(&mut member.status, member.workload.as_ref());
         }
+        // The latest changes stop counting as untested once every workload has a ready pod.
         self.own.untested &= self
             .members
             .iter()
             .any(|member| !member.pods().iter().any(|pod| pod.is_ready));
+        // The outage only holds up queued changes, so it is forgotten if there are none to start.
         self.own.outage.take_if(|_| !observed.state.can_start);
     }
 
@@ -253,6 +280,7 @@ impl Pass<'_> {
         let retry = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION);
         // An urgent change would share the stages of an activation, and could hold it up.
         let can_start = observed.state.can_start && !(observed.tests_only_activations() && self.own.stage.is_some());
+        // Apart from an activation, nothing starts until the nodes have answered the undos of the last failure.
         let has_undone = self.progress.pending_undos.is_empty();
         if self.failing().next().is_some() {
             Some(Move::Blame)
@@ -318,6 +346,9 @@ impl Pass<'_> {
     }
 
     /// Whether ordinary changes could be tested now, and be blamed if they fail.
+    ///
+    /// They wait for an unusable workload of the first stage or of one with `restart`, for the end of an outage, for
+    /// pods to return to the last good values, and after a recent failure for the checks to recover.
     fn is_ready_to_start(&mut self) -> bool {
         let observed = self.observed;
         if observed.is_watch() || observed.attempt().is_some() {
@@ -352,6 +383,7 @@ impl Pass<'_> {
             .changes
             .iter()
             .any(|change| !change.failed && Some(change.revision) <= self.own.requeued_at);
+        // There is no canary yet, so `$pods` in a query stands for all pods of each workload.
         let rules = selection::resolve_checks(observed, observed.groups.iter(), &self.members, |_| false);
 
         let message = if self.members.iter().any(is_returning) {
@@ -397,6 +429,7 @@ impl Pass<'_> {
         true
     }
 
+    /// Adds a step for each pending undo, and forgets those that the nodes no longer offer.
     fn plan_undos(&mut self) {
         let find = |id: &String| self.observed.state.undos.iter().find(|undo| undo.id.as_str() == id);
         self.progress.pending_undos.retain(|id| find(id).is_some());

@@ -1,5 +1,9 @@
 //! Watches one cluster's change stream. Starts the fan-out of each publish, triggers reconciles of the affected objects,
 //! and publishes Events for changes made over HTTP.
+//!
+//! The *fan-out* writes new values to `ConfigMap`s at once, without waiting for a reconcile. Reconciles are triggered
+//! in batches instead. The *backlog* is a low-priority queue for those that come in bulk. Each connection begins with
+//! `Ready`, or with `Reset` if the node cannot replay what was missed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -59,6 +63,7 @@ pub(super) async fn watch_changes(cluster: &WatchedCluster, triggers: &Triggers,
     let waking = async {
         loop {
             tokio::time::sleep(OUTAGE_POLL_INTERVAL).await;
+            // Objects do not retry while their cluster is down, and rely on this trigger when it is back.
             if context.outages.take_ended(&cluster.names, context.stores()) {
                 triggers.trigger_cluster(&cluster.names, context);
             }
@@ -113,9 +118,12 @@ struct ChangeStream<'a> {
 }
 
 impl ChangeStream<'_> {
-    /// Processes changes until an error, or until the stream reaches `MAX_STREAM_AGE`.
+    /// Processes changes until an error, or until the stream reaches `MAX_STREAM_AGE`. `is_renewal` says that the
+    /// previous stream ended only because of its age.
     async fn process_changes(&mut self, mut is_renewal: bool) -> Result<(), ClientError> {
         let end = Instant::now() + MAX_STREAM_AGE;
+        // `flush_at` is when to trigger the reconciles for `changes`. While there are none, it is the end of the
+        // stream.
         let (mut changes, mut flush_at, mut event_count) = (ChangeBatch::default(), end, 0);
         let mut earliest_flush = Instant::now();
         // A node that cannot replay every change after this ID sends `Reset` instead of `Ready`.
@@ -160,6 +168,7 @@ impl ChangeStream<'_> {
                     self.trigger_affected(&changes);
                     return Err(error);
                 }
+                // `flush_at` has come. Without changes, that is the end of the stream; otherwise the loop flushes them.
                 Err(_) if changes.is_empty() => return Ok(()),
                 Err(_) => {}
             }
@@ -168,10 +177,12 @@ impl ChangeStream<'_> {
 
     /// Adds `change` to `changes`, and does what must not wait for the end of the batch.
     fn record(&mut self, change: &ChangeView, changes: &mut ChangeBatch) {
+        // A new description affects no descendant, request or projection, so only its own object is reconciled.
         if self.take_redescription(change) {
             changes.add_description(change);
             return;
         }
+        // Archived requests are in no cache, so `archive_check` must look for those that hold what was erased.
         if may_report_erasure(change) {
             self.context.due_archive_checks.set(&self.cluster.id, ());
         }
@@ -225,6 +236,7 @@ impl ChangeStream<'_> {
 
     fn trigger_affected(&self, changes: &ChangeBatch) {
         let has_new_values = |object: &ConfigNamespace| {
+            // The empty key matches every key.
             let mut paths = changes.paths_with_changed_value("");
             self.is_in_cluster(object) && paths.any(|path| path.as_str() == object.spec.path)
         };

@@ -1,5 +1,9 @@
 //! Decides whether an edit of a `ConfigMap` can get a canary. For that, the `ConfigMap` must keep its content for a while,
 //! without splitting the deploy that changes it. Admission acts on the answer, and `onboard` and `doctor` report it.
+//!
+//! While an edit waits for its canary, it is *pending*: it is kept in an annotation, and only pods of new templates get
+//! it, through a copy of the `ConfigMap`. A deploy is *split* if a pod gets its new template without its new file, or
+//! the reverse. If there is any doubt about that, the edit gets no canary and reaches the `ConfigMap` at once.
 
 use confman_crds::{CANARY_LABEL, ConfigNamespace, WatchProgress, WorkloadRef, WorkloadStatus};
 
@@ -48,11 +52,16 @@ impl NoCanary {
 impl Surroundings {
     /// Returns why the next edit of `config_map` would get no canary, if so.
     pub fn find_obstacle(&self, owner: &ConfigNamespace, config_map: &str) -> Option<NoCanary> {
+        // There is no deploy yet, so there is no copy either.
         self.check(owner, config_map, None, "").err()
     }
 
     /// Returns the templates that must keep the old content while the deploy with `copy_id` is pending. `earlier` is the
     /// pending deploy that it replaces.
+    ///
+    /// `copy_id` names the deploy's copy, whose pods do not count as old ones. A canary needs a running operator, a
+    /// stage that restarts a workload with replicas, and pod admission. Every workload that uses the `ConfigMap` must
+    /// also be settled on a known template.
     pub fn check(
         &self,
         owner: &ConfigNamespace,
@@ -71,6 +80,7 @@ impl Surroundings {
         if !self.has_canary_label || !has_pod_webhook(owner) {
             return Err(NoCanary::NoPodAdmission);
         }
+        // Kubernetes is still replacing pods for the earlier deploy, so this one takes over its templates.
         if let Some(earlier) = earlier.filter(|earlier| users.progress(earlier) == Progress::Updating) {
             return Ok(earlier.templates.clone());
         }
@@ -113,6 +123,7 @@ fn find_status<'a>(owner: &'a ConfigNamespace, workload: &Workload) -> Option<&'
     statuses.find(|status| status.reference() == workload.reference())
 }
 
+/// Whether a stage of the rollout restarts `workload` for its changes, not whether it is restarting now.
 fn is_restarted(owner: &ConfigNamespace, workload: &Workload) -> bool {
     find_status(owner, workload).is_some_and(|status| status.restart.is_some())
 }

@@ -13,6 +13,12 @@
 //! permanent values, and wins a conflict there. Temporary values and later changes win over it.
 //!
 //! The fields of `Deploys` are private, and each change of them is an [`Event`].
+//!
+//! `Files` maps each key to the digest of its file, and an `Edit` has the digests before and after for each changed
+//! key. `known` has the files themselves. `known.merge(edit, target, winner)` makes the edit in the target line by
+//! line, and `winner` says whose lines stay in a conflict. It adds the result to `known`, which is why many methods
+//! that only answer a question take `&mut self`. A *hand edit*, as with `kubectl edit`, starts from the content instead
+//! of from a manifest.
 
 pub(crate) mod baseline;
 pub(crate) mod edits;
@@ -50,6 +56,7 @@ const MAX_UNRECORDED: usize = 8;
 /// An edit whose rollout has been blocked for this long passes without it.
 const MAX_BLOCK: SignedDuration = SignedDuration::from_mins(2);
 
+/// The state that is kept in the annotation `confman.io/deploys`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Deploys {
@@ -81,6 +88,7 @@ pub struct Deploys {
     known: KnownFiles,
     /// Further known files, until their bases are read.
     patches: Vec<Patch>,
+    /// The files that the `ConfigMap` has, or is about to get. They are read from it, and not kept in the annotation.
     #[serde(skip)]
     content: Files,
 }
@@ -342,6 +350,7 @@ impl Deploys {
         self.restarting_since
     }
 
+    /// The content without its temporary values.
     fn permanent(&self) -> Files {
         let mut permanent = self.content.clone();
         for (key, change) in &self.temporary {
@@ -350,11 +359,15 @@ impl Deploys {
         permanent
     }
 
+    /// The files with which a new manifest is compared: the last manifest, or the permanent values if that is unknown.
     fn base(&self) -> Files {
         self.manifest.clone().unwrap_or_else(|| self.permanent())
     }
 
-    /// Turns `update` into a deploy. A manifest would replace the pending one.
+    /// Turns `update` into a deploy, and lists its conflicts. The deploy takes effect only through an `Event`.
+    ///
+    /// A manifest is compared with the last one that reached the content, so its edit includes that of a pending
+    /// deploy, which it would replace.
     pub fn prepare(&mut self, update: &Update, user: Option<String>, at: Timestamp) -> (Deploy, Conflicts) {
         let (base, permanent) = (self.base(), self.permanent());
         let (edit, manifest) = match &update.hand_edit {
@@ -365,6 +378,7 @@ impl Deploys {
 
         let id = new_id(&(&update.config_map, &manifest), at);
         let deploy = Deploy {
+            // Pods may already refer to the copy of the pending deploy, so its name stays.
             copy_id: self.pending.as_ref().map_or(&id, |pending| &pending.copy_id).clone(),
             edit: edit_between(&permanent, &merged.files),
             templates: BTreeMap::new(),
@@ -379,6 +393,8 @@ impl Deploys {
         };
 
         let content = self.outcome(&deploy).content;
+        // A hand edit starts from the content, so the merges above do not show what it overwrites. It has replaced a
+        // hotfix if making that hotfix again would change the result.
         let (replaced, kept): (Vec<String>, Vec<String>) = if update.is_by_hand() {
             let hotfixes = edit_between(&base, &permanent);
             let with_hotfixes = self.known.merge(&hotfixes, &merged.files, Winner::Edit).files;
@@ -405,7 +421,8 @@ impl Deploys {
     fn rebase(&mut self, mut pending: Deploy, hand_edit: &Edit, permanent: &Files) -> Deploy {
         let wanted = self.outcome(&pending).permanent;
         if hand_edit.keys().any(|key| pending.edit.contains_key(key)) {
-            // What the nodes have of it would win over the hand edit.
+            // The nodes may have published the old edit, which would win over the hand edit. Under a new ID, that one
+            // is withdrawn and the deploy is staged again.
             pending.id = new_id(&(&pending.id, hand_edit), pending.at);
             if pending.phase == Phase::RollingOut {
                 pending.phase = Phase::Waiting(None);
@@ -418,6 +435,8 @@ impl Deploys {
         }
     }
 
+    /// Merges `deploy` into the present permanent values, and that difference into the content, where temporary values
+    /// win. The resulting edit is empty if the permanent values have the deploy already.
     fn outcome(&mut self, deploy: &Deploy) -> Outcome {
         // A change of the lines of a failed deploy is probably its fix.
         let winner = if deploy.has_failed {
@@ -523,6 +542,10 @@ impl Deploys {
     }
 
     /// Makes `deploy` the last one, and merges into the content whatever that still lacks of it.
+    ///
+    /// There are two cases. If the content has the deploy already, it came through the nodes, and a staged one begins
+    /// its bake. Otherwise the content changes here, and the deploy is unrecorded until the nodes have it. `pods`
+    /// matters only then.
     fn apply(&mut self, deploy: Deploy, pods: Pods) {
         let mut outcome = self.outcome(&deploy);
         let base = self.base();
@@ -534,6 +557,7 @@ impl Deploys {
         }
 
         let baking = staged.filter(|_| outcome.edit.is_empty());
+        // In both of these cases, a rollout has restarted the pods for the deploy. A later rollback must know that.
         let restarted_templates = (baking.is_some() || is_trial).then(|| deploy.workloads_digest());
         if let Some(baking) = baking {
             baking.manifest_before = Some(base.clone());
@@ -550,6 +574,7 @@ impl Deploys {
         }
 
         let is_by_hand = deploy.hand_edit.is_some();
+        // A manifest ends the pending deploy. A hand edit leaves it pending, on top of the new content.
         let beside = self.pending.take().zip(deploy.hand_edit);
         self.pending = beside.map(|(pending, edit)| self.rebase(pending, &edit, &outcome.permanent));
         self.block = None;
@@ -580,7 +605,8 @@ impl Deploys {
         });
     }
 
-    /// Keeps the deploy that is baking from being undone.
+    /// Keeps the deploy that is baking from being undone, by making it unrecorded. It is then merged into the content
+    /// even if the nodes take it back.
     fn keep_baking_deploy(&mut self) {
         if let Some(staged) = self.staged.take_if(|staged| staged.is_baking()) {
             let Deploy { id, user, edit, .. } = staged.deploy;
@@ -616,6 +642,7 @@ impl Deploys {
         !self.unrecorded.is_empty()
     }
 
+    /// Merges the unrecorded deploys into the published `files`, oldest first. The published lines win a conflict.
     fn merge_unrecorded(&mut self, mut files: Files) -> Files {
         for deploy in &self.unrecorded {
             // Without the file from before a deploy there is no merge, and the deploy must not be lost.

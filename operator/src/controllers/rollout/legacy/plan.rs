@@ -1,5 +1,10 @@
 //! The state machine of a rollout: which stage is active, when the bake ends, and which stages revert to the last good
 //! content.
+//!
+//! *Content* is the rendered files of one projection, identified by a digest. `status.digest` is the content being
+//! rolled out, and each stage's `digest` is the content that its `ConfigMap` should have. A stage is *behind* while the
+//! two differ, and *due* once it may get the new content. A stage's `restart` is set from then until it has passed its
+//! soak. A *publication* is one change or undo in the nodes' log, and a `revision` is a log index.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,7 +29,12 @@ use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase, 
 
 /// Limit on the soak of a new change that is rolled out together with an undo, so that later stages get the undo soon.
 const MAX_SOAK_WITH_UNDO: Period = Period::from_secs(30);
+/// Returns the next status of one projection's rollout, and the writes that lead to it.
+///
+/// It chooses the content, advances the stages, and then reverts them after a failure or finishes the rollout. Either
+/// changes what the stages should have, so their steps are discarded and planned again.
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Actions) {
+    // The contents that can be written, by digest: the published one, and those that a `ConfigMap` or snapshot has.
     let contents = contents::available_contents(observed);
     let mut status = target::starting_status(observed, &contents);
     let mut actions = Actions::default();
@@ -50,6 +60,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
         status.blocked = blocking.map(|cause| cause.message.clone());
         status.problem = Cause::combine(&failures).map(to_problem);
     }
+    // The writes go first, so that restarted pods find their content.
     actions.steps.splice(..0, writes);
     if status.problem.is_some() || matches!(phase(&status), RolloutPhase::Failed | RolloutPhase::Blocked) {
         actions.requeue_within(STALLED_POLL_INTERVAL);
@@ -73,8 +84,10 @@ fn plan_stages(
     actions: &mut Actions,
 ) -> HealthSignal {
     let (last_good, is_undo_only) = (last_good_content(status), is_pure_undo(observed, status));
+    // These changes reach no pod, since they alter no file or have only secrets, and so cannot be blamed.
     let unprojected_changes = [status.unprojected.as_slice(), &status.withheld].concat();
     let is_behind = |stage: &StageStatus| stage.digest != status.digest;
+    // Whether the stage still runs a change that the new content undoes.
     let has_undone_change = |stage: &StageStatus| {
         let newer = History::between(&observed.publications, stage.revision, status.revision);
         is_behind(stage) && newer.undoes_earlier_change()
@@ -88,10 +101,13 @@ fn plan_stages(
         .then_some(PublishingOptions::URGENT_SOAK);
 
     let mut stages = status.stages.clone();
+    // A failed stage that lacks the new content, as after its revert, keeps all stages from getting that content.
     let is_halted = stages.iter().any(|stage| stage.failure.is_some() && is_behind(stage));
     let (mut earlier_have_passed, mut signal) = (true, HealthSignal::Healthy);
     for (index, spec) in observed.stages.iter().enumerate() {
         let (stage_status, later_stages) = (&stages[index], &stages[index + 1..]);
+        // A full soak would leave an undone change in the later stages for longer. A pure undo also needs no soak once
+        // no later stage waits for it.
         let shortens_soak =
             later_stages.iter().any(has_undone_change) || (is_undo_only && !later_stages.iter().any(is_behind));
         // An undo does not wait for earlier stages to pass, unless a new change comes with it.
@@ -147,6 +163,7 @@ fn revert_failed_stages(
             continue;
         }
 
+        // `was_down` means that a workload had no healthy pod before the restart, so reverting would not help it.
         let was_down = stage.workloads.iter().any(|workload| workload.was_down);
         let has_failed_while_active = stage.failure.is_some() && stage.restart.is_some() && !was_down;
         let has_crashed = stage.workloads.iter().any(|it| it.state == DeliveryState::Failed);
@@ -161,6 +178,8 @@ fn revert_failed_stages(
         stage.restored_at = Some(facts.now.to_string());
         stage::reset_monitoring(stage);
 
+        // The change is not blamed, so the stage tries again after the revert. Noting the present template lets `stage`
+        // retry as soon as that changes.
         let will_retry = has_failed_while_active && !is_blamed;
         for (workload_status, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| will_retry) {
             let found = facts.workloads.get(name).and_then(|found| found.as_ref().ok());
@@ -190,10 +209,12 @@ fn try_finish_rollout(
     };
     let last_good = last_good_content(status);
     let is_done = |stage: &StageStatus| has_passed(status, stage) && stage.failure.is_none();
+    // Either nothing is being rolled out, or a stage has yet to pass.
     if last_good == content || !status.stages.iter().all(is_done) {
         status.baking_since = None;
         return false;
     }
+    // There is no bake if the files are unchanged, if no pod runs them, or if they only undo changes.
     let is_untested = status.stages.iter().all(|stage| stage.untested);
     let needs_bake = last_good.digest != content.digest && !is_untested && !is_pure_undo(observed, status);
     if needs_bake && !signal.advance_timer(observed.bake, &mut status.baking_since, facts.now, actions) {

@@ -1,5 +1,10 @@
 //! Chooses the content to roll out. A new publish waits for the running rollout to finish, unless it replaces one of
 //! that rollout's changes or is an undo.
+//!
+//! *Content* is the rendered files of one projection. `status.digest` and `status.revision` identify the content being
+//! rolled out and its log index, and `live_content` is what is published now. A *publication* is one change or undo in
+//! the nodes' log. In this file, *withheld* keys are secrets, which are never projected, and *held* changes are failed
+//! ones that the content leaves out.
 
 use std::collections::BTreeMap;
 
@@ -29,11 +34,13 @@ pub(super) fn starting_status(observed: &Observed<'_>, contents: &BTreeMap<Strin
         last_good: Some(last_good_content(stored)),
         ..stored.clone()
     };
+    // A failure keeps its content and its message until the nodes have answered the undos for it.
     if status.stages.iter().all(|stage| stage.pending_undos.is_empty()) {
         switch_to_published_content(observed, &mut status, contents);
         if failed::is_retry_requested(observed.owner, status.retry_annotation.as_ref()) {
             status.retry_annotation = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned();
             status.failed.iter_mut().for_each(|failed| failed.retrying = true);
+            // A retry clears the failures of the stages that lack the content, so that they get it again.
             clear_failures(&mut status, |stage, target| stage.digest != target);
         }
     }
@@ -107,6 +114,10 @@ fn projected_content(observed: &Observed<'_>, name: &str, status: &RolloutStatus
 }
 
 /// Switches the rollout to the currently published content, unless that must queue behind the running rollout.
+///
+/// There are three outcomes. If the files are the same, only the records of changes are updated. If a rollout is
+/// running and still wanted, nothing happens. Otherwise the published content becomes the one to roll out, and all
+/// failures are cleared. The stages keep their content until `stage` activates them.
 fn switch_to_published_content(
     observed: &Observed<'_>,
     status: &mut RolloutStatus,
@@ -127,6 +138,7 @@ fn switch_to_published_content(
         content_digest(&observed.live_content),
         saturating_i64(observed.live_content.index),
     );
+    // The publications that the content being rolled out lacks. `changes()` leaves out undos and what they undo.
     let newer = History::between(publications, status.revision, live_index);
 
     let with_secrets = || newer.changes().filter(|publication| publication.withheld_keys > 0);
@@ -148,6 +160,8 @@ fn switch_to_published_content(
         *index > last_good_revision(status) && !since_last_good.iter().any(|it| saturating_i64(it.index) == *index)
     };
     let is_overtaking = |it: &Publication| it.is_urgent && !status.changes.contains(&saturating_i64(it.index));
+    // The running rollout is no longer wanted if one of its changes was taken back or overwritten, if an undo or an
+    // urgent change must go first, or if no copy of its content is left.
     let is_abandoned = status.changes.iter().any(is_withdrawn)
         || has_undo
         || since_last_good.changes().any(is_overtaking)
@@ -178,6 +192,7 @@ fn switch_to_published_content(
         return;
     }
 
+    // The new content delivers every change since the last good one, including those of an abandoned rollout.
     let changes = since_last_good
         .changes()
         .rev()

@@ -5,6 +5,11 @@
 //! followed by two more: with two stages, 0 and 1 are the stages, 2 is the bake, and 3 (`unreached`) stands for the
 //! last good values. The *view* of a position is the values that its pods should get. A *publication* is the nodes'
 //! description of one publish, with details that the ledger lacks.
+//!
+//! A change is *covered* or *hidden* while temporary values override all of its keys. A *projection* has one *content*,
+//! or set of files, for each distinct view. A *copy* is a `ConfigMap` that pod admission gives to canary pods instead
+//! of the *shared* one that the pod template names. An *activation* is one use of a standby change, and counts as
+//! urgent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,12 +31,18 @@ use crate::config_map::plan::content_digest;
 use crate::controllers::delivery::InheritedReport;
 use crate::reason::Cause;
 
+/// The planner's input for one `ConfigNamespace`, apart from workloads and metrics.
 pub(crate) struct Observed<'a> {
     pub(crate) owner: &'a ConfigNamespace,
+    /// The stages and the bake time, from the settings that the nodes store.
     pub(crate) plan: RolloutPlan,
+    /// The workloads and checks of each stage, and of the watch.
     pub(crate) groups: Vec<Group>,
+    /// The ledger.
     pub(crate) state: RolloutState,
+    /// `status.watchProgress`, as the previous run of the planner has left it.
     pub(crate) stored_progress: WatchProgress,
+    /// Descendant namespaces that test the running changes. These are not pods.
     pub(crate) canaries: Vec<Canary>,
     /// More about the ledger's changes, if [`Self::needs_publications`]. Those that wait for an ancestor are left out.
     pub(crate) publications: Vec<Publication>,
@@ -46,7 +57,7 @@ pub(crate) struct Observed<'a> {
 pub(crate) enum PodAdmission {
     On,
     Off,
-    /// It is off, but nobody has said so.
+    /// The Kubernetes namespace has no label `confman.io/canary` at all. If it had one before, ordinary changes wait.
     Unlabelled,
 }
 
@@ -111,6 +122,7 @@ impl StagedProjection {
         self.contents.get(&unfailed_changes(state))?.as_ref().ok()
     }
 
+    /// Whether one of its `ConfigMap`s may have to be held, as after a restore; see `hold::is_foreign_to`.
     pub(crate) fn has_foreign_config_map(&self, owner: &ConfigNamespace, state: &RolloutState) -> bool {
         let Some(content) = self.last_good(state) else {
             return false;
@@ -178,10 +190,13 @@ impl Observed<'_> {
             {
                 own.uses_copies
             }
+            // The stored attempt has ended or was replaced. Copies can be given up here, but begin only after a run
+            // that has stored no attempt.
             Some(own) => own.uses_copies && self.pod_admission == PodAdmission::On,
             None => self.pod_admission == PodAdmission::On,
         };
-        // An urgent change does not wait for admission to return.
+        // An urgent change does not wait for admission to return. More than one try under an open offer means that
+        // admission has failed to give a replacement pod its copy, so the shared `ConfigMap`s get the change instead.
         let mut restarts = stored.workloads.iter().flat_map(|workload| &workload.restart);
         let is_missed = self.is_urgent() && restarts.any(|restart| restart.offer.is_some() && restart.tries > 1);
         is_chosen && !is_missed
@@ -205,10 +220,13 @@ impl Observed<'_> {
         self.bake() + 1
     }
 
+    /// Whether the namespace has only `spec.watch`, and no stages.
     pub(crate) const fn is_watch(&self) -> bool {
         self.plan.stages.is_empty()
     }
 
+    /// The groups of the running stage and of those before it. All are reached in the bake, and none without an
+    /// attempt.
     pub(crate) fn reached_groups(&self) -> impl Iterator<Item = &Group> + Clone {
         self.groups
             .iter()
@@ -230,6 +248,8 @@ impl Observed<'_> {
         listed.filter(|name| seen.insert(*name)).cloned().collect()
     }
 
+    /// The files of `projection` in the view of `position`, or why they cannot be rendered. `None` if the nodes have
+    /// reported no such view.
     pub(crate) fn content<'p>(
         &self,
         projection: &'p StagedProjection,
@@ -269,7 +289,10 @@ impl Observed<'_> {
         self.plan.watch.is_some() || !self.projections.is_empty()
     }
 
-    /// `None` without a watch or projections. The list then comes and goes, and the status must not change with it.
+    /// The publication of `change`; always `None` without a watch or projections.
+    ///
+    /// Publications are then listed only while a change may be hidden, and the status must not depend on whether they
+    /// happen to be listed.
     pub(crate) fn publication(&self, change: &RolloutChangeView) -> Option<&Publication> {
         self.listed_publication(change)
             .filter(|_| self.has_watch_or_projections())
@@ -282,6 +305,7 @@ impl Observed<'_> {
     /// Whether a key of `change` has a later version that is not being tested with it.
     pub(crate) fn is_replaced_by_waiting_change(&self, change: &RolloutChangeView) -> bool {
         let may_share_key = |later: &RolloutChangeView| {
+            // The ledger lists only the first keys of a change, so a full list may share any key.
             let is_cut_short = later.keys.len().max(change.keys.len()) >= RolloutChangeView::MAX_KEYS;
             is_cut_short || later.keys.iter().any(|key| change.keys.contains(key))
         };
@@ -343,6 +367,7 @@ impl Observed<'_> {
                 .map(|((_, last), healthy)| healthy.max(*last));
             let are_earlier_proven =
                 proving_since.is_some_and(|since| at.duration_since(since) >= to_duration(DEFAULT_SOAK));
+            // `suspects_after` remembers an earlier run's verdict: the changes up to that index are no longer suspects.
             if are_earlier_proven || change.index <= self.stored_progress.suspects_after.unsigned_abs() + 1 {
                 watched.clear();
             }
@@ -351,6 +376,7 @@ impl Observed<'_> {
         watched
     }
 
+    /// Whether the ledger lists `pod` among those to which the nodes serve the running changes over HTTP.
     pub(crate) fn is_selected(&self, pod: &Pod) -> bool {
         self.attempt()
             .is_some_and(|attempt| attempt.pods.iter().any(|selected| selected.uid == pod.uid))

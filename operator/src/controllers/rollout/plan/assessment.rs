@@ -3,6 +3,10 @@
 //! `health` judges a whole workload, so this module hands it a reduced one. With one canary among ten pods, that is a
 //! workload of one replica. Two further checks can then fail it: many pods that lose readiness together
 //! (`find_outage`), and failures that add up over replaced pods (`symptoms`).
+//!
+//! A *member* is a workload of the rollout. Its *exposure* says whether none, some (`Selected`) or all of its pods
+//! should have the changes, and its `quota` is the number of canaries wanted. `own.excluded` lists the pods that were
+//! failing before they got the changes, which never count.
 
 use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};
@@ -19,6 +23,9 @@ use crate::controllers::rollout::model::observed::Observed;
 const MAX_READINESS_LOSS: SignedDuration = SignedDuration::from_secs(30);
 
 /// Updates the status of `member`, and returns the signal for the timer.
+///
+/// It reduces the workload to the pods that count, has `health` judge those, and restores the real pod counts in the
+/// status. It then overrides that verdict if a further check fails, or if pods still await their values.
 pub(super) fn assess_member(
     observed: &Observed<'_>,
     member: &mut Member<'_>,
@@ -29,7 +36,10 @@ pub(super) fn assess_member(
     let exposure = member.exposure();
     let is_reached = Some(member.group.position) <= observed.position();
     let mut status = member.status.clone();
+    // Whether a container that starts now gets the values that it should have.
     let is_written = member.values.iter().all(|values| values.available_since.is_some());
+    // With an annotation, `health` expects a rolling restart of all pods. A canary gets none, even if a rolling restart
+    // has created it.
     let scope = ChangeScope {
         restart_annotation: member
             .annotation()
@@ -62,11 +72,13 @@ pub(super) fn assess_member(
             counts,
             is_rolling || (exposure == Exposure::All && is_written),
         )),
+        // An unusable workload, such as a missing one, holds up an attempt only from its own stage on.
         Err(why) if is_reached || observed.attempt().is_none() => Err(why),
         Err(_) => Ok(health::NOT_INSTALLED_WORKLOAD.clone()),
     };
     let mut signal = health::assess_workload(&mut status, judged.as_ref().map_err(|why| *why), &scope, actions);
 
+    // Only the reduced workload is empty, so the message that it has no replicas would be wrong.
     if status.state == DeliveryState::Soaking && status.desired == 0 && member.replicas() > 0 {
         status.message = None;
     }
@@ -83,6 +95,8 @@ pub(super) fn assess_member(
         status.message = Some(message);
         signal = HealthSignal::Unhealthy;
     } else if status.state == DeliveryState::Soaking {
+        // The judged pods are healthy, but some still await their values or none has the changes, so this is no soak
+        // yet.
         if awaited.is_some() || (updated == 0 && (status.desired > 0 || !is_reached)) {
             signal = if awaited.is_some() {
                 HealthSignal::Unhealthy
@@ -98,6 +112,7 @@ pub(super) fn assess_member(
         }
     }
 
+    // The verdicts above have overwritten the state and message that report a denied restart or eviction.
     health::record_denial(&mut status, member.status.denial.clone());
     member.status = status;
 
@@ -176,6 +191,7 @@ fn with_pods(workload: &Workload, counts: impl Fn(&Pod) -> bool, is_whole: bool)
     let desired = i32::try_from(desired).unwrap_or(i32::MAX);
     Workload {
         desired,
+        // The controller's count cannot be split by pod, so only the states of the counted pods decide on readiness.
         available: workload.available.max(desired),
         evicted: workload.evicted.iter().filter(|pod| counts(pod)).cloned().collect(),
         pods: Some(workload.pods().iter().filter(|pod| counts(pod)).cloned().collect()),

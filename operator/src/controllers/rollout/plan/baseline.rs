@@ -5,6 +5,11 @@
 //! `health::find_other_cause` later decides on blame. It is refreshed while no pod has a running change, and kept once
 //! one does. Single pods that were already failing are *excluded* instead, so that the others can still test the
 //! change. A workload is *returning* while its pods are being replaced, usually to take a change from them.
+//!
+//! A *member* is a workload of the rollout, and its *exposure* says whether none, some (`Selected`) or all of its pods
+//! should have the running changes. `member.live` is the exposure of pods that read over HTTP while they run.
+//! `member.values` is set for a workload that must be restarted instead. `own.failed_at` is when changes were last
+//! taken back from the pods.
 
 use confman_api::safeguards::DEFAULT_HEALTH_DEADLINE;
 use confman_crds::{DeliveryState, ReaderProgress};
@@ -89,6 +94,7 @@ fn follows_undo(member: &Member<'_>, own: &ReaderProgress, now: Timestamp) -> bo
     is_recent && member.status.was_healthy && member.exposure() == Exposure::None
 }
 
+/// Whether the restarts planned so far are for other values than all pods should have now, or for a canary.
 fn has_withdrawn_values(member: &Member<'_>) -> bool {
     let pair = member.values.as_ref().zip(member.status.restart.as_ref());
     pair.is_some_and(|(values, restart)| restart.values != values.all || restart.canary_values.is_some())
@@ -118,6 +124,9 @@ fn fails_on_last_good_values(member: &Member<'_>, own: &ReaderProgress, now: Tim
 }
 
 /// Updates the baseline of `member`. `began_at` is set when the planner first sees that it may have new changes.
+///
+/// A baseline is recorded if there is none. It is renewed while the workload has no running change, and once more when
+/// new changes begin, but not while its pods are returning. Otherwise only a new pod template is noted.
 pub(super) fn update(
     observed: &Observed<'_>,
     member: &mut Member<'_>,
@@ -126,6 +135,7 @@ pub(super) fn update(
     now: Timestamp,
 ) {
     forgive_crashes(member, returned_at(own));
+    // Some running changes are not under test: an urgent one has interrupted their bake, and the pods still have them.
     let has_overtaken = observed.running().count() > observed.tested().count();
     let is_unexposed = member.exposure() == Exposure::None && !has_overtaken;
     // An outage that ends during a restart must not excuse the next change.
@@ -150,6 +160,7 @@ pub(super) fn update(
         }
     }
     exclude_for_activation(observed, member, own, now);
+    // In a workload that was unhealthy before, crashes from before this stage say nothing about the changes.
     if let Some(attempt) = observed
         .attempt()
         .filter(|_| !member.status.was_healthy && !is_unexposed)
@@ -172,6 +183,8 @@ fn record(member: &mut Member<'_>, exposed_at: Option<Timestamp>, own: &ReaderPr
         return;
     };
     let status = &mut member.status;
+    // Whether the pod's present state dates from before the change, and so belongs to the baseline. That is assumed of
+    // all pods if the workload was not healthy at the last look.
     let is_earlier = |pod: &Pod| {
         // A pod in a crash loop had exited before its last run began.
         let loop_run = pod.last_exit.as_ref().filter(|_| pod.state == PodState::Crashing);
@@ -182,7 +195,8 @@ fn record(member: &mut Member<'_>, exposed_at: Option<Timestamp>, own: &ReaderPr
         .active_pods()
         .filter(|pod| is_earlier(pod) && is_troubled(pod, own, now))
         .collect();
-    // A single failing pod is excluded instead, unless it is about to be replaced by one that would fail like it.
+    // The workload is unhealthy if half of its pods are troubled. A single failing pod is excluded instead, unless it
+    // is about to be replaced by one that would fail like it.
     let has_outage = troubled.len() * 2 >= workload.active_pods().count().max(1)
         || (member.values.is_some() && troubled.iter().any(|pod| health::is_failing(pod, now)));
     let was_down = health::is_down(workload) && workload.active_pods().all(is_earlier);
@@ -208,6 +222,8 @@ fn exclude_for_activation(observed: &Observed<'_>, member: &Member<'_>, own: &mu
             let lacks_it =
                 !is_new && member.exposure() != Exposure::All && !observed.is_selected(pod) && !member.is_exposed(pod);
             let is_unwell = pod.state != PodState::Ready || is_troubled(pod, own, now);
+            // Exclude a pod that is unwell when the attempt is first seen or while it lacks the activation, and any pod
+            // that is created during an outage.
             if ((stored.attempt != own.attempt || lacks_it) && is_unwell) || (is_new && own.began_in_outage) {
                 set_excluded(own, pod, true);
             }

@@ -3,6 +3,11 @@
 //! A stage's *view* is the last good values plus the running changes that have reached that stage. If canaries get
 //! copies of a `ConfigMap`, the `ConfigMap` itself has the view of the bake, and so keeps the last good values until
 //! then. Otherwise it has the view of the first stage that uses it.
+//!
+//! A *position* is an index into the stages, followed by the bake and then by `unreached`, which stands for the last
+//! good values. A *held* `ConfigMap` has content that the nodes cannot account for, as after a restore. In `plan`,
+//! three digests are compared: `content.digest` is what the `ConfigMap` should have, `current` what it has, and
+//! `stage.digest` what the previous run meant it to have.
 
 use std::time::Duration;
 
@@ -58,6 +63,7 @@ pub(super) fn plan<'a>(
     status.config_map_name.clone_from(&projection.name);
     let stored_stages = std::mem::take(&mut status.stages);
 
+    // The `ConfigMap`s do not exist, and are not created until their values do. That does not block the rollout.
     if let Some(cause) = holds::find_awaited(observed, facts, projection) {
         status.blocked = None;
         status.problem = Some(to_problem(cause.clone()));
@@ -66,6 +72,7 @@ pub(super) fn plan<'a>(
     }
 
     let stored_revision = observed.stored_progress.rollout.as_ref().map(|own| own.revision);
+    // Whether the nodes' ledger has changed since the previous run, as by starting a stage.
     let has_moved = stored_revision != Some(saturating_i64(observed.state.view.revision));
     let steps_before = actions.steps.len();
     let mut problems = Vec::new();
@@ -103,6 +110,8 @@ pub(super) fn plan<'a>(
         let mut is_written = false;
         let was_deferred = std::mem::take(&mut stage.deferred);
         let is_unreached = observed.position().is_none_or(|reached| reached < position);
+        // A write may be deferred while an earlier stage is not yet healthy with its files. It is not if the attempt
+        // has reached this stage, or if the ledger has just moved and the write was not deferred already.
         let may_wait = (was_deferred || !has_moved) && !are_earlier_settled && is_unreached;
         let hold = present
             .zip(current.as_ref())
@@ -110,11 +119,13 @@ pub(super) fn plan<'a>(
         stage.held = hold.is_some();
 
         match (observed.content(projection, position), existing) {
+            // It counts as written, so that the change which ends the hold can pass its stages.
             _ if stage.held => {
                 problems.push(describe_hold(observed.owner, name));
                 stage.digest = current.unwrap_or_default();
                 is_written = true;
             }
+            // The nodes have reported no view for this position.
             (None, _) => {}
             (Some(Err(cause)), _) | (_, Err(cause)) => problems.push(cause.clone()),
             // New files without a move of the ledger come from a setting, such as the format. They follow the stages too.
@@ -170,7 +181,8 @@ pub(super) fn plan<'a>(
     status
 }
 
-/// A `ConfigMap` that was uninstalled may stay away for good.
+/// How often to look for awaited values. A `ConfigMap` that has existed before was uninstalled and may stay away for
+/// good, so it is polled less often.
 fn awaiting_interval(observed: &Observed<'_>, projection: &StagedProjection) -> Duration {
     if projection.is_new(observed.owner) {
         SOAK_POLL_INTERVAL
@@ -225,6 +237,7 @@ fn first_user<'o>(observed: &'o Observed<'_>, facts: &Facts, name: &String) -> O
 fn has_settled(stage: &StageStatus, group: Option<&Group>, now: Timestamp) -> bool {
     let soak = to_duration(group.and_then(|group| group.soak).unwrap_or(DEFAULT_SOAK));
     let has_soaked = parse_time(stage.started_at.as_ref()).is_none_or(|at| now.duration_since(at) >= soak);
+    // A workload at zero replicas has nothing to show, unless it is blocked.
     let mut workloads = stage
         .workloads
         .iter()

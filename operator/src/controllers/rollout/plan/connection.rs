@@ -1,5 +1,10 @@
 //! Finds the workloads that get no values: they neither use a projection nor read over HTTP, as after a deploy has pointed
 //! them back at an old `ConfigMap`.
+//!
+//! Such a workload would stay healthy with any change, and so pass every stage. Only a workload that is expected to
+//! read over HTTP is in doubt: one that polls (`is_polling`), or one that is restarted for its values but uses none of
+//! the rollout's `ConfigMap`s. It is `Unproven` until a read is seen or overdue, and `Unseen` once one is overdue. It
+//! is `Lost` if it has used a projection, and now has no way to get values.
 
 use confman_crds::ReaderProgress;
 use jiff::{SignedDuration, Timestamp};
@@ -35,6 +40,8 @@ pub(super) fn update(observed: &Observed<'_>, members: &mut [Member<'_>], own: &
     }
 }
 
+/// Decides on the connection of `member`. It records in the status which pod template was seen to read
+/// (`reading_template`), and since when a read has been looked for (`unread_since`).
 fn assess(observed: &Observed<'_>, member: &mut Member<'_>, now: Timestamp) -> Connection {
     let must_read = member.is_polling || (member.values.is_some() && !member.reads_config_map());
     let Some(workload) = member.workload.as_ref().ok().filter(|_| must_read) else {
@@ -47,7 +54,8 @@ fn assess(observed: &Observed<'_>, member: &mut Member<'_>, now: Timestamp) -> C
         .iter()
         .any(|pod| observed.reads_of(pod).next().is_some())
     {
-        // The nodes forget a reader after a day, or when they restart.
+        // The nodes forget a reader after a day, or when they restart, so the template is remembered. That waits until
+        // no old or terminating pod is left, since the read could be one of theirs.
         if is_fully_updated(workload) && workload.pods().len() == workload.active_pods().count() {
             status.reading_template = Some(workload.template_digest.clone());
         }
@@ -70,10 +78,12 @@ fn assess(observed: &Observed<'_>, member: &mut Member<'_>, now: Timestamp) -> C
         };
     }
 
+    // From here on, the workload reads only at start-up. `has_reader_variables` means that it has `CONFMAN_URL`.
     let has_used_projection = status.restart.iter().any(|restart| !restart.config_maps.is_empty());
     if has_used_projection && !workload.has_reader_variables {
         return Connection::Lost;
     }
+    // This template has been seen to read, or there is no pod that could.
     if status.reading_template.as_ref() == Some(&workload.template_digest) || workload.desired == 0 {
         return Connection::Connected;
     }

@@ -7,6 +7,11 @@
 //! *Spared* pods are certain to have had no running change, and can stay if it is taken back. A pod can be in neither
 //! list: if a container restarts while a shared `ConfigMap` has the change, the pod is no longer spared, even before it
 //! is known to be exposed.
+//!
+//! `values` is what the pods should have now, and `status` is what the operator has acted on so far. Both identify sets
+//! of values by a digest: `values.all` and `status.values` for all pods, `values.canary` and `status.canary_values` for
+//! the canaries. A canary gets its values from one `Source`: over HTTP, from a copy of the `ConfigMap` that only
+//! canaries use, or from the shared `ConfigMap`. `own.fetched` lists the pods that have read the changes over HTTP.
 
 use confman_crds::{ReaderProgress, RestartStatus, SparedPods};
 use jiff::{SignedDuration, Timestamp};
@@ -29,6 +34,10 @@ pub(super) fn is_spared(spared: &SparedPods, pod: &Pod) -> bool {
 }
 
 /// Updates which pods have the canary's values, and which are certain to have had no running change.
+///
+/// Over HTTP, the restart planner adds the pods that it chooses, and this only removes those that then read without
+/// getting the changes. With `ConfigMap`s, a pod is added once it has started with them, and stays listed. Each new
+/// canary resets `tries`, the count of replacements that have missed the values.
 pub(super) fn track(
     observed: &Observed<'_>,
     own: &ReaderProgress,
@@ -85,8 +94,12 @@ fn track_spared(observed: &Observed<'_>, workload: &Workload, values: &Values, s
     let is_unexposed = |pod: &&Pod| !pod.is_in(&status.exposed) && !pod.is_in(&status.evicting);
     let unexposed = workload.undeleted_pods().filter(is_unexposed);
     let has_canary = values.canary.is_some() || status.canary_values.is_some();
+    // No canary runs, and no other values are due for all pods.
     let is_settled = !has_canary && status.values == values.all;
+    // The `ConfigMap`s or their copies do not have the new values yet.
     let is_unwritten = values.available_since.is_none();
+    // Only copies have the changes, so a pod that starts without a copy is certain to lack them. This is the one case
+    // in which pods can still join the list.
     let is_isolated = values.source == Source::Copies && (is_unwritten || status.values == values.all);
     if let Some(spared) = &mut status.spared {
         let may_join = |pod: &Pod| {
@@ -95,6 +108,7 @@ fn track_spared(observed: &Observed<'_>, workload: &Workload, values: &Values, s
         let pods = unexposed.filter(|pod| may_join(pod) || is_spared(spared, pod));
         spared.runs = pods.filter_map(Pod::run_id).collect();
         spared.runs.sort();
+        // The list is kept for as long as a running change could be taken back, and some pod could then stay.
         let is_obsolete = if spared.values == status.values {
             is_settled
         } else {
@@ -106,6 +120,8 @@ fn track_spared(observed: &Observed<'_>, workload: &Workload, values: &Values, s
         && status.annotation.is_none()
         && status.outdated.is_empty()
     {
+        // A list begins only while no restart of all pods is running. If the shared `ConfigMap` may have the changes
+        // already, it takes only the pods that started before this stage.
         let is_earlier = |pod: &&Pod| {
             is_unwritten || is_isolated || pod.started_at.max(Some(pod.created_at)) < Some(to_time(attempt.since))
         };
@@ -140,6 +156,7 @@ pub(super) fn decide(observed: &Observed<'_>, own: &ReaderProgress, member: &mut
 /// Decides whether `pod` has the running changes: first as a reader that gets them over HTTP while it runs, and
 /// otherwise by what it has started with.
 fn weigh(observed: &Observed<'_>, own: &ReaderProgress, member: &Member<'_>, pod: &Pod) -> Evidence {
+    // A pod that the kubelet has evicted for its storage limit counts without a recorded read.
     let has_fetched = pod.is_in(&own.fetched) || pod.state == PodState::Evicted;
     if member.live == Exposure::All || (member.live == Exposure::Selected && observed.is_selected(pod) && has_fetched) {
         return Evidence::Has;
@@ -148,9 +165,11 @@ fn weigh(observed: &Observed<'_>, own: &ReaderProgress, member: &Member<'_>, pod
     let Some((values, status)) = available.zip(member.status.restart.as_ref()) else {
         return Evidence::Lacks;
     };
+    // Whether no restart of all pods is still waiting to replace this pod.
     let is_replaced =
         (status.annotation.is_none() || pod.restart_annotation == status.annotation) && !pod.is_in(&status.outdated);
-    // A pod from an abandoned restart may be crashing for the values of that.
+    // An old pod reads the new values when one of its containers restarts. It must have the annotation of the last good
+    // values, since a pod from an abandoned restart may be crashing for the values of that restart.
     let has_restarted = pod.restart_annotation == status.good_annotation
         && pod
             .last_exit

@@ -2,6 +2,12 @@
 //!
 //! A workload fails only on evidence from a pod that ran the change. Anything that keeps pods from running blocks the
 //! workload instead.
+//!
+//! A workload is `RollingOut` until all pods with the change are ready, and then `Soaking`. It is `Waiting` while it is
+//! blocked. It is `Failed` if such a pod crash-loops or stays unready beyond the deadline, or after three
+//! *interruptions*, which are container restarts or losses of readiness. `status.ready_pods` is set during the soak,
+//! and has the pod timestamps against which interruptions are detected. The `was_*` fields and `template` say how the
+//! workload was doing before the change.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -199,6 +205,7 @@ pub(crate) fn assess_workload(
 ) -> HealthSignal {
     actions.requeue_within(SOAK_POLL_INTERVAL);
     let workload = match workload {
+        // The pods have not been listed yet. The planner runs again once they are.
         Ok(workload) if workload.pods.is_none() => return HealthSignal::Unconfirmed,
         Ok(workload) => workload,
         Err(why) => {
@@ -218,6 +225,8 @@ pub(crate) fn assess_workload(
         return HealthSignal::Unhealthy;
     }
 
+    // `count_interruption` has cleared this if the soak must begin anew. Otherwise the soak goes on even while not all
+    // pods are ready, as when an autoscaler adds one.
     let was_soaking = status.ready_pods.is_some();
     let has_all_pods = usize::try_from(workload.desired).is_ok_and(|desired| pods.len() >= desired);
     let is_ready = has_replaced_pods
@@ -281,6 +290,7 @@ fn update_pod_counts(status: &mut WorkloadStatus, workload: &Workload, scope: &C
     if !workload.is_generation_observed {
         return false;
     }
+    // Each further replaced pod is progress, and restarts the wait after which the workload counts as blocked.
     if workload.updated > status.updated {
         status.unready_since = None;
     }
@@ -317,11 +327,15 @@ fn count_interruption(
         ready_pods.and_then(|it| parse_time(Some(&it.created_at)).zip(parse_time(Some(&it.changed_at))));
     let last_interruption = parse_time(status.interrupted_at.as_ref());
     let is_interrupted = |pod: &&&Pod| match soak_timestamps {
+        // It waits for something other than its configuration, such as a node or an image.
         _ if pod.state == PodState::Waiting => false,
+        // The pod was ready when the timestamps were recorded, so any later change is an interruption.
         Some((newest_created_at, latest_changed_at)) if pod.created_at <= newest_created_at => {
             pod.state != PodState::Ready || pod.changed_at > latest_changed_at
         }
+        // The pod has joined during the soak, and may take its time to become ready.
         Some(_) => pod.state == PodState::LostReadiness || pod.last_exit.is_some(),
+        // No soak is running. Pods that lose readiness at about the same time count once.
         None => {
             pod.state == PodState::LostReadiness
                 && last_interruption.is_none_or(|last_interruption| {
@@ -405,6 +419,7 @@ fn classify_unready_workload(
         return (state(waited > grace_period(scope.deadline)), Some(message));
     }
     if let Some(pod) = find_blocking_pod(workload, pods) {
+        // Count only this pod's own wait, since the workload may have waited for other pods before.
         let waited = waited.min(scope.now.duration_since(pod.changed_at));
         return (state(waited > grace_period(scope.deadline)), Some(describe_pod(pod)));
     }

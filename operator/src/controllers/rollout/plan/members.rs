@@ -114,6 +114,10 @@ impl Member<'_> {
 }
 
 /// Describes the workloads, and records in `own` which of them are missing.
+///
+/// A member's `workload` is one of three things. It is normally the real workload. It is an error if the workload
+/// cannot take part, which blocks its stage. It is the empty `NOT_INSTALLED_WORKLOAD`, which passes every stage, if
+/// there is nothing to test yet, as in a first install.
 pub(super) fn describe<'a>(
     observed: &'a Observed<'_>,
     facts: &Facts,
@@ -129,6 +133,8 @@ pub(super) fn describe<'a>(
             .as_ref()
             .is_ok_and(|workload| awaits_first_values(observed, facts, workload, maps))
     };
+    // In a first install, the configuration must pass before the workloads exist. A missing workload therefore blocks
+    // only if something else already reads the values.
     let has_readers = facts.workloads.values().any(is_reader)
         || (has_http_stage && !observed.state.view.readers.is_empty())
         || maps.iter().any(|map| facts.used_config_maps.contains(map.name));
@@ -141,6 +147,7 @@ pub(super) fn describe<'a>(
             .filter(|group| group.workloads.contains(&name))
             .collect();
         let Some(&group) = groups.first() else { continue };
+        // The first stage that restarts it: one with `restart`, or a stage of a projection.
         let restarting = groups
             .iter()
             .find(|group| group.has_restart() || group.config_map().is_some());
@@ -152,6 +159,7 @@ pub(super) fn describe<'a>(
                 Ok(health::NOT_INSTALLED_WORKLOAD.clone())
             }
             (Some(Ok(workload)), Some(group)) => find_maps(observed, &name, workload, group, maps).map(|used| {
+                // Its `ConfigMap` is not adopted yet, so no change can reach it.
                 if used.is_empty() && workload.config_maps.iter().any(|name| observed.awaits_adoption(name)) {
                     return health::NOT_INSTALLED_WORKLOAD.clone();
                 }
@@ -159,6 +167,7 @@ pub(super) fn describe<'a>(
                 workload.clone()
             }),
             (Some(found), _) => found.clone(),
+            // A missing workload does not hold up an urgent change.
             (None, _) if own.missing_blocks && !observed.is_urgent() => {
                 Err(format!("there is no {name}. Create it, or remove it from the stage"))
             }
@@ -170,6 +179,7 @@ pub(super) fn describe<'a>(
             .restart
             .take_if(|_| restarting.is_none() || !facts.workloads.contains_key(&name));
         let has_restart = groups.iter().any(|group| group.has_restart());
+        // The groups through which its running pods get changes over HTTP. A stage with `restart` rules that out.
         let live: Vec<_> = groups
             .iter()
             .copied()
@@ -189,6 +199,7 @@ pub(super) fn describe<'a>(
                 .map(|group| live_exposure(observed, group))
                 .max()
                 .unwrap_or(Exposure::None),
+            // `deal_out_pods`, `evidence` and `connection` fill in these three.
             quota: 0,
             evidence: BTreeMap::new(),
             connection: Connection::Connected,
@@ -227,6 +238,7 @@ fn awaits_first_values(observed: &Observed<'_>, facts: &Facts, workload: &Worklo
         .filter(|map| workload.config_maps.contains(map.name))
         .collect();
     if awaited_maps.any(|(name, _)| workload.config_maps.contains(name)) {
+        // It refers to a `ConfigMap` that is not created yet. If it also uses others and runs, it can test those.
         return used.is_empty() || health::is_down(workload);
     }
     // Its `ConfigMap`s may have been created empty, before anything announced their values.
@@ -240,6 +252,8 @@ fn awaits_first_values(observed: &Observed<'_>, facts: &Facts, workload: &Worklo
     workload.opted_in_to.is_none() && health::is_down(workload) && !used.is_empty() && used.iter().all(is_empty)
 }
 
+/// Which running pods of `group` get the changes over HTTP. A watch withholds nothing, so its pods have a change from
+/// the publish on.
 fn live_exposure(observed: &Observed<'_>, group: &Group) -> Exposure {
     match observed.attempt() {
         _ if group.kind == GroupKind::Watch && !observed.watched().is_empty() => Exposure::All,

@@ -1,5 +1,10 @@
 //! Reports a rollout's progress for display: in `status.rollouts`, and to the nodes for `rollout status` and the
 //! console.
+//!
+//! `pass.progress` is `status.watchProgress`, which has the real state, and `pass.own` is its record of the nodes'
+//! ledger. `status.rollouts` repeats that for each projection, in the fields that the legacy planner uses, so some
+//! names differ: `deferred` lists the queued changes, `withheld` those with only secrets, and `held` the failed ones.
+//! Each of its *stages* stands for one `ConfigMap`. Changes are identified by their log index, or `revision`.
 
 use confman_api::rollout::{CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
 use confman_api::setting_name::show_keys;
@@ -14,6 +19,7 @@ use crate::controllers::rollout::model::observed::StagedProjection;
 /// Fills in the members of `status` that repeat the rollout's progress for one projection.
 pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, status: &mut RolloutStatus) {
     let (observed, progress, own) = (pass.observed, &pass.progress, &pass.own);
+    // Position 0 is the first stage, and `unreached` stands for the last good values.
     let digest_at = |position| Some(observed.content(projection, position)?.as_ref().ok()?.digest.clone());
     let running = own.changes.iter().filter(|change| change.running);
     let queued = own.changes.iter().filter(|change| !change.running && !change.failed);
@@ -21,12 +27,14 @@ pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, st
     status.digest = digest_at(0).unwrap_or_default();
     status.revision = progress.revision;
     status.first_revision = progress.first_revision;
+    // The last good values end just before the oldest running change.
     status.last_good = digest_at(observed.unreached()).map(|digest| GoodContent {
         digest,
         revision: running
             .map(|change| change.first_revision - 1)
             .fold(progress.revision, i64::min),
     });
+    // An attempt without a stage is in its bake.
     status.baking_since = progress
         .healthy_since
         .clone()
@@ -59,6 +67,10 @@ pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, st
     }
 }
 
+/// Fills in the progress of one `ConfigMap` from the workloads that use it.
+///
+/// It is *active* while the first stage of those workloads runs. `config_maps` reads `stage.workloads` in the next run,
+/// to decide whether a later `ConfigMap` must wait for a new setting.
 fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
     let (observed, progress) = (pass.observed, &pass.progress);
     let name = &stage.config_map_name;
@@ -75,6 +87,7 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
             ..member.status.clone()
         };
         let is_unreached = member.exposure() == Exposure::None && member.workload.is_ok() && !member.is_restarting();
+        // A workload that lacks the running changes, or whose stage has passed, is shown as done.
         if is_unreached || (status.state == DeliveryState::Soaking && !is_active) {
             status.state = DeliveryState::Delivered;
             status.updated = status.desired;
@@ -83,6 +96,7 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
     };
     stage.workloads = users.iter().map(to_status).collect();
 
+    // `stage.restart` stays set throughout the stage, even after the rolling restart has ended.
     let applied = users
         .iter()
         .flat_map(|member| &member.workload)
@@ -101,6 +115,7 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
     stage.blocked = progress.blocked.clone().filter(|_| is_active);
     stage.untested = pass.own.untested && users.iter().all(|member| member.replicas() == 0);
 
+    // The rollout has one failure. It is shown in the stages that it concerns, until another attempt is running.
     let has_failed = stage.failure.is_some()
         || is_active
         || stage
@@ -122,6 +137,7 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
     stage.checks = checks.cloned().collect();
 }
 
+/// Builds the report of pods and checks that the nodes show to people.
 pub(super) fn observation(pass: &Pass<'_>) -> RolloutObservation {
     let to_api = |time: jiff::Timestamp| confman_api::ids::Timestamp::from_millis(time.as_millisecond());
     let checks = pass.progress.checks.iter().filter_map(|check| {

@@ -4,6 +4,10 @@
 //! one drives the timer of the soak or bake. In this file, `Canary` and `assess_canaries` mean descendant namespaces
 //! that a stage selects, not pods. A *shortfall* is the reason why a workload has fewer canary pods than its stage asks
 //! for.
+//!
+//! A *member* is a workload of the rollout, and a *group* is a stage or the watch. An *attempt* is one run of some
+//! changes through the stages and the bake; `attempt.stage` is `None` in the bake. A member's *exposure* says whether
+//! none, some or all of its pods should have the changes. To *propose* a step is to have it sent to the nodes.
 
 use std::time::Duration;
 
@@ -43,7 +47,10 @@ pub(super) struct Soak {
 }
 
 impl<'a> Pass<'a> {
-    /// `shortfalls` has an entry for each member, and `is_written` tells whether every `ConfigMap` has its view.
+    /// Assesses the attempt, and records a failure or else runs the timer. The result is empty if the attempt ends.
+    ///
+    /// `shortfalls` has an entry for each member, `unfetched` names the HTTP readers that have yet to read the changes,
+    /// and `is_written` tells whether every `ConfigMap` has the files of its stage.
     pub(super) fn monitor(
         &mut self,
         attempt: &AttemptView,
@@ -84,8 +91,11 @@ impl<'a> Pass<'a> {
             .iter()
             .map(|found| found.as_ref().map_err(Clone::clone))
             .collect();
+        // An activation fails only for pods whose failure has no other explanation.
         let counts = |failure: &HealthFailure| !is_activation || (failure.is_of_pods && failure.other_cause.is_none());
         if let Some(failure) = blame::find_failure(&statuses, &workloads, failed_check) {
+            // A failure that does not count must not hold up the activation either. `failure::handle` blames or
+            // requeues the changes, and returns false if they stay and the rollout is only blocked.
             if !counts(&failure) || (is_activation && self.own.began_in_outage) {
                 pod_signal = HealthSignal::Healthy;
             } else if failure::handle(self, attempt, failure) {
@@ -122,6 +132,8 @@ impl<'a> Pass<'a> {
             MAX_ACTIVATION_WAIT
         };
         let is_overdue = attempt.stage.is_some() && self.facts.now.duration_since(to_time(attempt.since)) > limit;
+        // An urgent attempt does not wait long in a stage. An activation moves on regardless, and so does an urgent
+        // change whose canary cannot be scheduled. An urgent change that holds up an activation is requeued.
         if is_overdue && attempt.is_urgent && canary_signal == HealthSignal::Healthy {
             if is_activation || self.lacks_only_room_for_canary() {
                 self.own.overdue_attempt = Some(self.own.attempt);
@@ -147,6 +159,7 @@ impl<'a> Pass<'a> {
                 .pods()
                 .iter()
                 .filter(|pod| member.has_change(pod) && (pod.is_scheduled || pod.started_at.is_some()));
+            // The minimum is true if all scheduled canaries are ready, and `None` if there is none.
             match scheduled.map(|pod| pod.state == PodState::Ready).min() {
                 Some(true) => {}
                 None if member.quota == 0 => {}
@@ -233,12 +246,15 @@ impl<'a> Pass<'a> {
             .reached_groups()
             .filter(|group| is_installed && self.can_fail(group))
             .filter(has_begun);
+        // For a workload with canaries, `$pods` in a query names only those.
         let is_narrowed = |member: &Member<'_>| member.exposure() == Exposure::Selected && member.replicas() > 0;
         let rules = selection::resolve_checks(observed, groups.clone(), &self.members, is_narrowed);
         if rules.is_empty() {
             return (HealthSignal::Healthy, None);
         }
 
+        // The same checks for the time before the change. A restarted canary did not exist then, so all pods of its
+        // workload stand in for it.
         let baselines = selection::resolve_checks(observed, groups, &self.members, |member| {
             is_narrowed(member) && member.values.is_none()
         });
@@ -268,6 +284,7 @@ impl<'a> Pass<'a> {
     /// first.
     fn update_selection(&mut self, attempt: &AttemptView, shortfalls: &[Option<Shortfall>]) -> HealthSignal {
         let is_unreadable = |member: &Member<'_>| member.workload.is_err() && member.live != Exposure::None;
+        // Either every pod gets the changes, or a selection would drop the pods of a workload that cannot be read.
         if attempt.is_for_everyone || self.members.iter().any(is_unreadable) {
             return HealthSignal::Healthy;
         }
@@ -441,9 +458,12 @@ impl<'a> Pass<'a> {
         Soak { ends_at, is_over }
     }
 
+    /// Proposes the end of the bake, and names the changes that have not simply succeeded: those that reached no pod,
+    /// were replaced, or had no replica to test them.
     pub(super) fn finish(&mut self) {
         self.remember_untested();
         self.progress.undone = false;
+        // A restarted workload is not exposed if the changes alter nothing that it reads.
         let is_unaffected = |member: &Member<'_>| member.values.is_some() && member.exposure() == Exposure::None;
         let is_unprojected = !self.members.is_empty() && self.members.iter().all(is_unaffected);
         let ran_no_pod = |group: &Group| {

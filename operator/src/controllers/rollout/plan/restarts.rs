@@ -7,6 +7,12 @@
 //! has acted on so far. Both name a set of values by a short digest. If `values.all` differs from `status.values`, all
 //! pods need other values. If `values.canary` differs from `status.canary_values`, a canary begins, changes or ends.
 //! *Spared* pods have had no running change, so they can stay when one is taken back.
+//!
+//! A rolling restart is running while `status.annotation` is set, which is the value for the pod template. Single pods
+//! are listed in `status.evicting`. An Argo `Rollout` cannot roll, so a restart lists all of its pods in
+//! `status.outdated`. `status.exposed` lists the canaries, and `status.returning` says that pods are being replaced to
+//! take a change from them. The `Source` says whether a canary gets its values over HTTP, from a copy of the
+//! `ConfigMap`, or from the shared one.
 
 mod canaries;
 mod capacity;
@@ -57,7 +63,10 @@ pub(super) fn would_spread_canary(member: &Member<'_>) -> bool {
         && values.exposure == Exposure::Selected
 }
 
-/// Plans the restarts and evictions of `member`.
+/// Plans the restarts and evictions of `member`, and returns why it lacks canaries, if it does.
+///
+/// The methods that it calls only record in the status which pods to replace, and `steps` then derives the writes from
+/// that. Values for all pods are handled first, since their rolling restart makes single evictions needless.
 pub(super) fn plan(
     observed: &Observed<'_>,
     member: &mut Member<'_>,
@@ -65,6 +74,8 @@ pub(super) fn plan(
     now: Timestamp,
     actions: &mut Actions,
 ) -> Option<Shortfall> {
+    // The offer asks admission to point new pods at the copy. It is taken out before any return, so that it stays open
+    // only if `fill` renews it.
     let offer = member.status.restart.as_mut().and_then(|status| status.offer.take());
     let values = member.values.as_ref()?;
     let workload = member.workload.as_ref().ok()?;
@@ -82,6 +93,7 @@ pub(super) fn plan(
     };
     restarts.forget_finished();
 
+    // No pod is replaced until its replacement would get the right values, and it is known which pods have wrong ones.
     let Some(since) = values.available_since.filter(|since| !restarts.awaits_reports(*since)) else {
         restarts.expect_values();
         if values.available_since.is_some() {
@@ -114,6 +126,10 @@ pub(super) fn plan(
     shortfall
 }
 
+/// Returns the restart status, which starts afresh if the workload uses other `ConfigMap`s.
+///
+/// A difference between `status.values` and `values.all` causes a restart. This overwrites `status.values` in the cases
+/// in which there must be none.
 fn stored_or_new_status<'s>(
     stored: &'s mut Option<RestartStatus>,
     workload: &Workload,
@@ -149,6 +165,7 @@ fn stored_or_new_status<'s>(
     }
     status.deployed.clone_from(&values.deployed);
 
+    // A held `ConfigMap` keeps its content after a restore, and the pods are taken to have that.
     if values.is_newly_held {
         status.values.clone_from(&values.initial);
         status.canary_values = None;
@@ -176,12 +193,14 @@ impl Restarts<'_> {
         evidence::is_recent(self.status, time)
     }
 
-    /// A change of its pod template would start the own canary of an Argo `Rollout`, and leave its stable pods alone.
+    /// Whether the workload can get a rolling restart. An Argo `Rollout` cannot: a change of its pod template would
+    /// start Argo's own canary, and leave its stable pods alone.
     fn can_roll(&self) -> bool {
         self.name.kind != WorkloadKind::Rollout
     }
 
-    /// Whether the program gets the values for all pods by reloading its files.
+    /// Whether the program gets the values for all pods by reloading its files. That also needs the part that it reads
+    /// only at start-up to be unchanged.
     fn reloads(&self) -> bool {
         self.values.startup.is_some() && self.values.startup == self.status.startup_values
     }
@@ -230,6 +249,7 @@ impl Restarts<'_> {
     /// Whether a shared `ConfigMap` has only just lost values, so that the list of the pods that have them may yet grow.
     fn awaits_reports(&self, written_at: Timestamp) -> bool {
         let values = self.values;
+        // Either a canary ends without its values going to all pods, or all pods return to those of the spared ones.
         let withdraws_canary = values.source == Source::Shared
             && values.canary.is_none()
             && self.status.canary_values.iter().any(|old| *old != values.all);
@@ -252,6 +272,7 @@ impl Restarts<'_> {
             status.tries = 0;
         }
         if status.values != values.all {
+            // Keeps `stored_or_new_status` from cancelling the coming restart for a deploy that arrives meanwhile.
             status.deployed = Some(RESTART_OWED.to_owned());
         }
         status
@@ -275,6 +296,7 @@ impl Restarts<'_> {
         // Without pods, the restart still tells another controller that runs the template.
         let all_have_them =
             was_canary && !exposed.is_empty() && self.workload.undeleted_pods().all(|pod| pod.is_in(&exposed));
+        // The kubelet updates the mounted files, so there is only that to wait for.
         if self.reloads() {
             self.await_refresh();
             self.status.spared = None;
@@ -296,6 +318,7 @@ impl Restarts<'_> {
         }
         let stale = evidence::possible_canaries(self.workload, self.values, self.status);
         self.status.exposed.clear();
+        // Evictions that only made room for a canary are obsolete. Those that take a change from pods are not.
         if !self.status.returning {
             self.status.evicting.clear();
         }
@@ -332,6 +355,8 @@ impl Restarts<'_> {
             self.status.returning = true;
             return self.await_refresh();
         }
+        // A pod is affected if it existed before the repair had reached its kubelet, and a container has started since
+        // the overwrite began.
         let stale = self.uids_of(|pod| {
             let started_at = pod.started_at.unwrap_or(self.now).max(pod.created_at);
             repairs
@@ -358,7 +383,8 @@ impl Restarts<'_> {
         self.status.evicting.extend(former);
     }
 
-    /// Begins to replace the `stale` pods, which have values that they should not have.
+    /// Begins to replace the `stale` pods, which have values that they should not have. It takes a new rolling restart
+    /// if they are all the pods, or if one is running already.
     fn replace(&mut self, stale: Vec<String>) {
         self.status.returning |= !stale.is_empty();
         if !stale.is_empty() && (stale.len() >= self.workload.replicas() || self.status.annotation.is_some()) {
@@ -382,6 +408,8 @@ impl Restarts<'_> {
         if !self.workload.active_pods().any(stays) {
             return false;
         }
+        // Restoring the spared pods' annotation makes Kubernetes replace every pod with another one. Only the remaining
+        // pods need an eviction.
         let is_rolled_back = |pod: &Pod| self.can_roll() && pod.restart_annotation.as_ref() != Some(&spared.annotation);
         self.status.evicting = self.uids_of(|pod| !stays(pod) && !is_rolled_back(pod));
         self.status.annotation = self.can_roll().then_some(spared.annotation);
@@ -403,6 +431,8 @@ impl Restarts<'_> {
         }
     }
 
+    /// Notes the time by which the kubelet will have updated the mounted files, if there are any. Until then, the
+    /// workload counts as restarting.
     fn await_refresh(&mut self) {
         let time = self
             .now

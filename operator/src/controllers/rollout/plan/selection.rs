@@ -1,4 +1,9 @@
 //! Chooses the pods that the nodes serve the running changes to, and tracks who has fetched them.
+//!
+//! This concerns pods that read over HTTP. A *member* is a workload of the rollout, and its `quota` is how many of its
+//! pods the stages so far ask for. A pod is *selected* once the nodes list it in the attempt. If the workload polls or
+//! watches, `member.live` is not `None` and any running pod will do. If it reads only at start-up, the restart planner
+//! chooses new pods and lists them as *exposed*, and this module passes those on.
 
 use std::collections::BTreeMap;
 
@@ -28,18 +33,21 @@ pub(super) fn select(observed: &Observed<'_>, members: &[Member<'_>], now: Times
     let mut selected = Vec::new();
     for member in members {
         let is_candidate = |pod: &&Pod| match pod.state {
+            // Only exposed pods need a selection here, and not even those if they get their values from a `ConfigMap`.
             _ if member.live == Exposure::None => member.is_exposed(pod) && !member.reads_config_map(),
             PodState::Terminating => {
                 observed.is_selected(pod)
                     && !observed.is_urgent()
                     && now.duration_since(pod.changed_at) < MAX_TERMINATION
             }
+            // It cannot run, so it may keep a place but gets no new one.
             PodState::Waiting => observed.is_selected(pod),
             PodState::Starting | PodState::Ready | PodState::LostReadiness | PodState::Crashing | PodState::Evicted => {
                 true
             }
         };
         let mut pods: Vec<_> = member.pods().iter().filter(is_candidate).collect();
+        // False sorts first: selected pods, then ready ones, then known readers, then those that have never restarted.
         pods.sort_by_cached_key(|pod| {
             let is_unknown = observed.reads_of(pod).next().is_none();
             (
@@ -81,11 +89,13 @@ pub(super) fn record_fetches(
     let known = std::mem::take(&mut own.fetched);
     let mut unfetched = Vec::new();
     for member in members {
+        // Whether the stage waits for this pod to read the changes.
         let is_due = |pod: &&Pod| {
             let polls = member.is_polling && (member.live == Exposure::All || observed.is_selected(pod));
             polls || (member.is_exposed(pod) && !member.reads_config_map())
         };
         for pod in member.pods().iter().filter(is_due) {
+            // A selected pod with a new address must fetch again, since the nodes may no longer recognise it.
             let is_known = pod.is_in(&known) && (attempt.is_for_everyone || !has_new_address(observed, attempt, pod));
             if is_known || observed.reads_of(pod).any(|read| read.has_changes) {
                 own.fetched.push(pod.short_uid());
@@ -105,6 +115,7 @@ pub(super) fn record_fetches(
         }
     }
 
+    // A stage can also select subjects, such as a `ServiceAccount` or a group. Each needs one read with the changes.
     let stage = observed
         .position()
         .and_then(|position| observed.plan.reader_stage(position));
@@ -155,6 +166,7 @@ pub(super) fn resolve_checks<'g>(
             if group.readers().is_some() {
                 rule.query = rule.query.replace(PODS_PLACEHOLDER, &patterns.join("|"));
             }
+            // Stages share a check with the same name and rule. Different rules of one name get the stage added to it.
             let names = [name.clone(), format!("{name} of {}", group.name)];
             let free = names
                 .into_iter()

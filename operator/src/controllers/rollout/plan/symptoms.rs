@@ -1,5 +1,10 @@
 //! Adds up the crashes and the unready time of a change's pods. A `ReplicaSet` that scales down deletes unready pods first, so an
 //! autoscaler would otherwise erase every failing canary.
+//!
+//! For example, a canary's container exits once, the autoscaler deletes the pod, and the next canary's container exits
+//! too. Neither pod shows a crash loop, but together they fail the change. In `Symptoms`, the fields that begin with
+//! `pod` describe the one unwell pod that is being followed. They are added to `exits` and `unready_seconds` when that
+//! pod is gone. `revision` is the log index of the change that they count against.
 
 use confman_crds::{DeliveryState, ReaderProgress, Symptoms, WorkloadStatus};
 use jiff::Timestamp;
@@ -12,7 +17,7 @@ use crate::controllers::rollout::model::facts::{Pod, PodState, to_time};
 use crate::controllers::rollout::model::observed::Observed;
 use crate::rollout_phase::saturating_i64;
 
-/// As for the exits of one container.
+/// A change fails once containers have exited in this many pods, just as two exits of one container are a crash loop.
 const MAX_EXITS: i32 = 2;
 /// Unready time is stored in steps of this, since each change of the status causes a reconcile.
 const STEP_SECONDS: i64 = 5;
@@ -25,6 +30,7 @@ pub(super) fn judge(
     status: &mut WorkloadStatus,
     now: Timestamp,
 ) -> Option<(DeliveryState, String)> {
+    // Symptoms are forgotten once their change has finished or failed.
     let is_open = |revision| {
         own.changes
             .iter()
@@ -37,7 +43,7 @@ pub(super) fn judge(
         .filter(|change| unused::may_reach(own, change, &member.name))
         .map(|change| saturating_i64(change.index))
         .collect();
-    // Those of a change that was overtaken wait for its next attempt.
+    // If an urgent change has overtaken their change, the symptoms are kept as they are for its next attempt.
     let are_of_other_change = status
         .symptoms
         .iter()
@@ -48,7 +54,7 @@ pub(super) fn judge(
 
     let workload = member.workload.as_ref().ok()?;
     let revision = *tested.iter().max()?;
-    // A newer change may be the fix.
+    // A newer change may be the fix, so it starts without symptoms, unless there is no replica to show that.
     let stored = status
         .symptoms
         .take()
@@ -83,6 +89,7 @@ pub(super) fn judge(
                 pod.name
             ),
         )),
+        // The deadline of a single pod is checked in `health`, so this applies only together with earlier pods.
         Some(pod)
             if is_unready(pod) && has_earlier && unready_seconds + pod_unready_seconds > deadline.as_secs().into() =>
         {
@@ -94,6 +101,7 @@ pub(super) fn judge(
                 ),
             ))
         }
+        // Without replicas, the change would otherwise pass its stage despite the symptoms.
         None if has_earlier && workload.desired == 0 && !observed.is_urgent() => Some((
             DeliveryState::Waiting,
             "it was scaled to zero while its pod with the change was unhealthy. Scale it up, or abort or promote the \
@@ -117,6 +125,7 @@ fn follow<'p>(symptoms: &mut Symptoms, pods: &[&'p Pod], since: Timestamp, now: 
         .copied()
         .filter(|pod| is_unready(pod) || (has_exited(pod) && pod.state != PodState::Ready));
     let unwell = unwell.min_by_key(|pod| (!is_followed(pod), pod.changed_at));
+    // The followed pod is gone, so what it has shown moves into the totals.
     if !pods.iter().any(|pod| is_followed(pod)) {
         symptoms.unready_seconds += symptoms.pod_unready_seconds;
         symptoms.exits += i32::from(symptoms.pod_has_exited);

@@ -4,6 +4,10 @@
 //! that it reads over HTTP. For example, while a canary tests a change, `all` identifies the last good files and
 //! `canary` the changed ones. In the bake, `all` identifies the changed files and `canary` is `None`. A *position* is
 //! an index into the stages, followed by the bake and then by the last good values (`unreached`).
+//!
+//! A stage's *view* is the last good values plus the running changes that have reached it. A `StagedMap` is a
+//! `ConfigMap` that the rollout writes, and its `position` is that of the view which it gets. A *held* one keeps its
+//! content after a restore. A *deploy* is an edit of a `ConfigMap` by Helm or a similar tool.
 
 use confman_api::digest::Digest;
 use confman_crds::WorkloadStatus;
@@ -86,7 +90,11 @@ impl Values {
     }
 }
 
-/// `maps` are the `ConfigMap`s for which `group` restarts `workload`.
+/// Works out the values for all pods of `workload` and for its canaries. `maps` are the `ConfigMap`s for which `group`,
+/// a stage, restarts it.
+///
+/// All pods normally get the view of the bake, which has the last good values until the bake begins. Canaries get the
+/// view of their stage. If the two are equal for this workload, it has no canary.
 pub(super) fn identify(
     observed: &Observed<'_>,
     workload: &Workload,
@@ -95,6 +103,8 @@ pub(super) fn identify(
     maps: &[&StagedMap<'_>],
     now: Timestamp,
 ) -> Values {
+    // A workload without `ConfigMap`s reads over HTTP. If its `ConfigMap`s change only in the bake, canaries can get
+    // copies. Otherwise the shared ones change at the earliest of their stages.
     let first_written = maps.iter().map(|map| map.position).min();
     let (source, position) = match first_written {
         None => (Source::Http, group.position),
@@ -111,7 +121,8 @@ pub(super) fn identify(
 
     let is_mounted = maps.iter().any(|map| workload.mounted.contains(map.name));
     let reloads = workload.reloads && is_mounted;
-    // The kubelet updates a shared directory in every pod, so a change of it cannot have a canary.
+    // All pods get the stage's view at once in two cases. A projection's stage has a `ConfigMap` of its own. And the
+    // kubelet updates a shared directory in every pod, so a change of it cannot have a canary.
     let is_whole = group.config_map().is_some()
         || (source == Source::Shared
             && views
@@ -123,6 +134,7 @@ pub(super) fn identify(
     // A canary would cost the only pod a restart that the change does not need.
     let spares_only_pod = reloads && workload.desired <= 1 && views.startup_at(position) == views.startup_at(for_all);
     let canary = Some(views.at(position)).filter(|canary| *canary != all && !spares_only_pod);
+    // The last good values.
     let base = views.at(observed.unreached());
     let exposure = match (observed.attempt(), &canary) {
         (Some(_), _) if all != base => Exposure::All,
@@ -135,6 +147,7 @@ pub(super) fn identify(
         .filter(|_| source == Source::Copies && canary.is_some())
         .collect();
     let is_written = maps.iter().all(|map| map.is_written) && copied.iter().all(|map| views.has_copy(map, position));
+    // No time of writing is kept for a copy, so values in copies count as available from now on.
     let written_at = maps
         .iter()
         .filter_map(|map| map.written_at)
@@ -146,6 +159,7 @@ pub(super) fn identify(
         .filter_map(|map| workload.visible_keys.get_key_value(map.name))
         .collect();
     let deploys: Vec<_> = maps.iter().flat_map(|map| &map.projection.applied_deploy).collect();
+    // The shared `ConfigMap`s then have the canary's values, so their content does not tell what all pods have.
     let shares_canary = source == Source::Shared && canary.is_some();
 
     Values {
@@ -164,6 +178,8 @@ pub(super) fn identify(
         .at(for_all),
         repairs: maps.iter().filter_map(|map| map.last_repair).collect(),
         startup: reloads.then(|| views.startup_at(for_all)),
+        // While a change reaches the workload, its `ConfigMap`s may have that already, so the last good values are
+        // assumed. Otherwise the pods are taken to have what the `ConfigMap`s have.
         initial: views
             .current()
             .filter(|_| canary.is_none() && exposure == Exposure::None)
@@ -197,15 +213,19 @@ impl<'a> Views<'a> {
         content.digest_of(self.workload.visible_keys.get(map.name))
     }
 
+    /// Identifies what the workload uses of `map` in the view of `position`; `None` if that cannot be rendered. A held
+    /// `ConfigMap` has its present content in every view.
     fn digest_at(&self, map: &StagedMap<'_>, position: usize) -> Option<String> {
         if map.hold.is_some() {
             return Some(self.digest_of(map, map.current.as_ref()?));
         }
+        // Without copies, a pod can get no earlier view than the one that the `ConfigMap` itself is written with.
         let earliest = if self.source == Source::Copies { 0 } else { map.position };
         let content = self.observed.content(map.projection, position.max(earliest))?;
         Some(self.digest_of(map, content.as_ref().ok()?))
     }
 
+    /// Identifies all values of the workload in the view of `position`.
     fn at(&self, position: usize) -> String {
         if self.source == Source::Http {
             return to_id(&[self
@@ -221,6 +241,7 @@ impl<'a> Views<'a> {
         kept.map_or_else(|| to_id(&digests), |restart| restart.values.clone())
     }
 
+    /// Like `at`, but only for the `ConfigMap`s that a container reads once, as variables or through `subPath`.
     fn startup_at(&self, position: usize) -> String {
         let maps = self
             .maps

@@ -1,4 +1,8 @@
 //! Keeps [`Deploys`] in one annotation, so that it changes together with the content, and not at all in a dry run.
+//!
+//! `Deploys` refers to files by digest, but a later merge needs their text too: the last manifest, and both sides of
+//! each edit. These are the *named* files. Those that the `ConfigMap` has now are *present*. Annotations are limited in
+//! size, so `encode_within` stores less of the named files the less room there is.
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
@@ -135,6 +139,8 @@ impl Deploys {
         Some(STANDARD.encode(compressed))
     }
 
+    /// Reads the state and the content of `map`. Without the annotation, the last manifest is the content at the
+    /// adoption.
     pub fn read(map: &ConfigMap) -> Result<Self, Unreadable> {
         let mut deploys = Self::decode(&map.metadata)?.unwrap_or_else(|| Self {
             manifest: baseline::read(&map.metadata),
@@ -196,6 +202,7 @@ impl Deploys {
         files
     }
 
+    /// Adds `content` to the known files, and restores each file that was stored as a patch of one of them.
     pub(super) fn learn_content(&mut self, content: Content) -> Files {
         let files = self.known.add(content);
         self.patches.retain(|patch| !self.known.add_patched(patch));
@@ -203,12 +210,17 @@ impl Deploys {
     }
 
     /// Stores this in the annotations of `map`, with as many of the files that it names as there is room for.
+    ///
+    /// Unlike `store`, it leaves the content of `map` and its digest annotation alone.
     pub fn write(&mut self, map: &mut ConfigMap) -> Stored {
         let mut metadata = map.metadata.clone();
+        // While the content lacks an edit, one of Helm's labels or annotations is kept off the object, so that Helm
+        // sends a rollback; see `helm`. Put it back first, since it may no longer need to be hidden.
         std::mem::take(&mut self.helm).restore(&mut metadata);
         if self.pending.is_some() || !self.ignored.is_empty() {
             self.helm = Signal::hide(&mut metadata);
         }
+        // Lets `find_missed_deployer` notice a `kubectl apply` that admission does not see.
         self.last_applied = last_applied_digest(&metadata).filter(|_| self.pending.is_some());
         let note = self.pending.as_ref().map(|it| describe_pending_edit(it, &metadata));
         let annotations = metadata.annotations.get_or_insert_default();
@@ -223,7 +235,11 @@ impl Deploys {
         stored
     }
 
-    /// Whole files outlast an update that admission misses, while patches of the `present` ones then need the backup.
+    /// Returns the most complete encoding that fits into `room` bytes, or `None` if none does.
+    ///
+    /// It first tries all named files whole, because they outlast an update that admission misses. Next come patches of
+    /// the `present` files, which can be read after such an update only with the backup `ConfigMap`. Last, it joins the
+    /// unrecorded deploys into one, and keeps only the files that this and the pending deploy lead to.
     fn encode_within(&mut self, room: usize, present: &Files) -> Option<(Stored, String)> {
         let fits = |text: &String| text.len() <= room;
         let all = self.named_files(present);

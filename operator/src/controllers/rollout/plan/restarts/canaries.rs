@@ -5,6 +5,10 @@
 //! the copy. The offer has a number of *places*, one for each pod that may take it. A *try* is one round of
 //! replacements, and a *miss* is a replacement that started without the canary's values. The argument `quota` is the
 //! number of canaries wanted, whereas `UNDER_QUOTA` refers to a `ResourceQuota` that refuses new pods.
+//!
+//! The `Source` says where a canary gets its values: over HTTP, from a copy, or from the shared `ConfigMap`. In
+//! `self.status`, `exposed` lists the pods that have them, `evicting` and `outdated` the pods to replace, and
+//! `annotation` is set during a rolling restart. A *lost* pod is on a node that has stopped reporting.
 
 use std::cmp::Reverse;
 
@@ -35,6 +39,8 @@ const ADMISSION_MISSED: &str = "admission has missed the last replacement pod, w
 impl Restarts<'_> {
     /// Works towards `quota` pods with the canary's values. `offer` is the one that admission has been given so far.
     pub(super) fn fill(&mut self, quota: usize, offer: Option<CanaryOffer>) -> Option<Shortfall> {
+        // This runs only once the `ConfigMap`s are seen to have the values, so any pod created later is certain to get
+        // them.
         self.status.confirmed_at.get_or_insert_with(|| self.now.to_string());
         self.choose_unread_pods(quota);
         let (canaries, others): (Vec<_>, Vec<_>) = self.workload.active_pods().partition(|pod| self.is_canary(pod));
@@ -48,6 +54,7 @@ impl Restarts<'_> {
             None => self.make_room(others, open),
         };
         if self.values.source == Source::Copies {
+            // If `make_room` has begun another try, the old offer's places may be used up, so it gets a new one.
             self.status.offer = self.renew(offer.filter(|_| tries == self.status.tries), open);
         }
         Some(shortfall)
@@ -107,6 +114,9 @@ impl Restarts<'_> {
     }
 
     /// Returns why no further pod is to be replaced now.
+    ///
+    /// It waits while a canary is unready or a new pod may still become one, and while pods are missing or being
+    /// replaced. After that, it limits the tries, which each cost a pod.
     fn find_obstacle(&self, canaries: &[&Pod], others: &[&Pod]) -> Option<Shortfall> {
         let status = &*self.status;
         let is_urgent = self.observed.is_urgent();
@@ -131,6 +141,7 @@ impl Restarts<'_> {
             return Some(Shortfall::Waiting(format!("pod {} is on a lost node", stranded.name)));
         }
 
+        // A rolling restart is waited for, unless one of its new pods is stuck and would keep it from ever ending.
         let stops_restart =
             |pod: &Pod| is_stuck(pod, self.workload, self.now) && pod.restart_annotation == status.annotation;
         let is_rolling = status.annotation.is_some() && !self.workload.active_pods().any(stops_restart);
@@ -172,7 +183,10 @@ impl Restarts<'_> {
         })
     }
 
-    /// Begins to replace up to `open` of `others`.
+    /// Begins to replace up to `open` of `others`, the pods that are no canaries, and counts that as a try.
+    ///
+    /// It starts a rolling restart instead if every pod is to be a canary, or if the first canary must be added before
+    /// a pod may go.
     fn make_room(&mut self, others: Vec<&Pod>, open: usize) -> Shortfall {
         // A rolling restart would also replace the canaries so far, for which an offer has no place.
         let canaries = self.workload.active_pods().count() - others.len();
@@ -198,8 +212,11 @@ impl Restarts<'_> {
         replacing(None)
     }
 
+    /// Picks the pods to evict: those that serve no traffic first, no more serving ones than the workload can spare,
+    /// and at most a tenth of its replicas, rounded up.
     fn choose_pods_to_replace<'p>(&'p self, mut others: Vec<&'p Pod>, open: usize) -> Vec<String> {
         let spare = self.spare_pods();
+        // Evicting a lost pod costs no capacity, and a `ReplicaSet` replaces it at once.
         if spare == 0 && self.replaces_lost_pods() {
             others.extend(self.workload.undeleted_pods().filter(|pod| pod.is_lost));
         }
@@ -267,6 +284,7 @@ impl Restarts<'_> {
         } else {
             OFFER_RENEWAL
         };
+        // The offer stays unless it is about to expire, or must switch between limited and unlimited places.
         if remaining > Some(renewal) && had_all_places == (places == PLACES_UNDER_QUOTA) {
             return offer;
         }

@@ -1,4 +1,9 @@
 //! Turns the restarts and evictions in a workload's status into the writes that are safe now.
+//!
+//! `status.annotation` is the value that the pod template should have during a rolling restart, and `good_annotation`
+//! the one from when the pods last had only good values. `status.evicting` lists single pods to replace.
+//! `status.outdated` lists the pods of an Argo `Rollout`, which is restarted by evictions alone (`can_roll` is false).
+//! A *lost* pod is on a node that has stopped reporting.
 
 use std::cmp::Reverse;
 
@@ -11,6 +16,8 @@ use crate::controllers::rollout::plan::health::is_failing;
 use crate::controllers::rollout::plan::values::Source;
 
 impl Restarts<'_> {
+    /// Returns the patch of the pod template if that is due, and otherwise the deletion of a stuck pod and the
+    /// evictions. Pods wait for the patch, since their replacements would have the old template.
     pub(super) fn steps(&self) -> Vec<Step> {
         if let Some(annotation) = &self.status.annotation
             && self.workload.restart_annotation.as_ref() != Some(annotation)
@@ -55,7 +62,8 @@ impl Restarts<'_> {
             && self.observed.plan.has_restart_stage()
     }
 
-    /// A `ReplicaSet` does not wait for a pod to terminate.
+    /// Whether evicting a lost pod gets it replaced. Such a pod never finishes terminating, and only a `ReplicaSet`
+    /// does not wait for that.
     pub(super) fn replaces_lost_pods(&self) -> bool {
         matches!(self.name.kind, WorkloadKind::Deployment | WorkloadKind::Rollout)
     }
@@ -109,6 +117,8 @@ impl Restarts<'_> {
                 && self.find_stuck_pod().is_none()
         };
 
+        // Pace the evictions: at most a tenth of the replicas, rounded up, may be missing or starting at a time. While
+        // outdated pods remain, their replacements get new values, so an unready or crashing pod counts as missing too.
         let needs_readiness = workload.active_pods().any(is_outdated);
         let is_starting = |pod: &Pod| match pod.state {
             PodState::Waiting | PodState::Starting => self.is_recent(pod.created_at),
@@ -134,6 +144,7 @@ impl Restarts<'_> {
 
         let mut evicted = Vec::new();
         for pod in due {
+            // A pod that does not serve always goes, but uses up the allowance of those that do, unless it is lost.
             if !is_serving(pod) || spare > 0 {
                 spare = spare.saturating_sub(usize::from(!pod.is_lost));
                 evicted.push(pod);
@@ -145,6 +156,7 @@ impl Restarts<'_> {
     /// Finds an unready pod of an abandoned restart, for which its `StatefulSet` would wait forever.
     fn find_stuck_pod(&self) -> Option<&Pod> {
         let status = &*self.status;
+        // Its annotation is neither empty, nor that of this restart, nor that of the last good values.
         let is_abandoned = |pod: &Pod| {
             ![&Some(String::new()), &status.annotation, &status.good_annotation].contains(&&pod.restart_annotation)
         };
