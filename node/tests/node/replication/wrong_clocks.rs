@@ -111,6 +111,9 @@ async fn time_from_a_wrong_start_is_reported_keeps_freezes_and_can_be_reset() {
             let answer = admin.post("/admin/reset-time", json!({"time": now()})).await;
             assert_eq!(answer.json(), json!({"done": done}));
         }
+        let restore = json!({"namespace": "/apps", "restoreTo": now()});
+        let restored = ada.post("/publish-requests", restore).await;
+        restored.assert_contains("already has the values");
         assert!(!is_written_ahead(&cluster, 2).await);
         ada.get("/admin/status").await.assert_omits("logTimeAheadSeconds");
         for (query, is_sorted) in [("full=true", true), ("full=true&allTimes=true", false)] {

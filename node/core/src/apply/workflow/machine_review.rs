@@ -1,7 +1,7 @@
 //! Prepares the review of a machine that an approver rule asks, and records that a request went ahead without one.
 //! `reviewers::machines` decides what counts.
 //!
-//! An approver rule can ask for machines, such as the ServiceAccount of a CI check. As with people, a machine cannot
+//! An approver rule can ask for machines, such as the `ServiceAccount` of a CI job. As with people, a machine cannot
 //! approve a request to which it has contributed. Nor can an API key that a contributor issued. A *namesake* is a name
 //! that differs only in spelling, and counts as the same reviewer from cluster version 9 on.
 

@@ -69,8 +69,9 @@ fn compute_restore_plan(
 
     // The oldest event of each key is visited last, and records the version that it replaced.
     let mut earlier = BTreeMap::new();
+    let resets = view.time_resets();
     let scan = view.audit_in_subtree(namespace, range, |event: &AuditEvent| {
-        if event.time <= time {
+        if resets.corrected(event.position.index, event.time) <= time {
             return FilterAction::End;
         }
         let published = event.change.as_ref().filter(|change| change.new_version.is_some());

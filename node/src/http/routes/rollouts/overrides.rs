@@ -36,38 +36,33 @@ pub(super) fn explain(
     let overrides = find(state, &view.namespace)?;
     let mut messages = BTreeMap::new();
     for change in rollout.changes.iter().filter(|change| change.is_running()) {
-        let (mut named, mut has_hidden) = (Vec::new(), false);
+        let mut named = Vec::new();
         for key in change.keys() {
             let ends = overrides.get(key).into_iter().flatten();
             for (path, end) in ends.filter(|(path, _)| path.is_below(&change.namespace)) {
-                if is_allowed(state.namespaces(), caller, Action::ReadPublished, path) {
-                    named.push(format!("{path} overrides {} until {end}", key.shown()));
+                named.push(if is_allowed(state.namespaces(), caller, Action::ReadPublished, path) {
+                    format!("{path} overrides {} until {end}", key.shown())
                 } else {
-                    has_hidden = true;
-                }
+                    "a descendant has a temporary override".to_owned()
+                });
             }
         }
-        messages.extend(describe(named, has_hidden).map(|message| (change.index, message)));
+
+        if !named.is_empty() {
+            let more = if named.len() > MAX_NAMED { ", and more" } else { "" };
+            named.truncate(MAX_NAMED);
+            let message = format!(
+                "{}{more}; applications there get this change only afterwards, untested, unless you undo the override first",
+                named.join(", ")
+            );
+            messages.insert(change.index, message);
+        }
     }
 
     for change in view.changes.iter_mut().filter(|change| change.message.is_none()) {
         change.message = messages.remove(&change.index);
     }
     Ok(())
-}
-
-/// The overrides that the caller may not read are mentioned once, however many they are.
-fn describe(mut named: Vec<String>, has_hidden: bool) -> Option<String> {
-    named.extend(has_hidden.then(|| "a descendant has a temporary override".to_owned()));
-    if named.is_empty() {
-        return None;
-    }
-    let more = if named.len() > MAX_NAMED { ", and more" } else { "" };
-    named.truncate(MAX_NAMED);
-    Some(format!(
-        "{}{more}; applications there get this change only afterwards, untested, unless you undo the override first",
-        named.join(", ")
-    ))
 }
 
 /// Finds the temporary overrides below `owner` after which a descendant returns to the inherited value.
