@@ -35,9 +35,9 @@ pub(super) fn is_v1_compatible(text: &str, graph: &SchemaGraph<'_>, order: &Topo
         name_patterns.chain(subschema.pattern())
     });
     let patterns: Vec<&str> = patterns.collect();
+    // `nested_count` excludes the subschemas that only a reference reaches, as those of a stored schema.
     text.len() <= MAX_SCHEMA_BYTES
         && subschemas.len() <= MAX_SUBSCHEMAS
-        // No subschema may be reached only through a reference, as one in a stored schema is.
         && subschemas.len() == graph.nested_count
         && order.longest_chain <= MAX_CHAIN_LENGTH
         && patterns.len() <= MAX_PATTERNS

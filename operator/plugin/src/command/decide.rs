@@ -257,9 +257,9 @@ async fn run_on_nodes(
 
     let undo_refusal = review.and_then(|review| review.refusals.as_ref()?.undo.as_ref());
     // Unlike an undo, ending an activation works with a Kubernetes login, and in a namespace that is closed to HTTP.
+    // `object_uid` is set only if the nodes were reached through Kubernetes.
     let ends_activation = decision == Decision::Undo
         && undo::is_unended_activation(&request)
-        // `object_uid` is set only if the nodes were reached through Kubernetes.
         && (undo_refusal.is_some() || nodes.object_uid.is_some());
 
     let mut view = RequestView::from_response(&request);
