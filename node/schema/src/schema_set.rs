@@ -1,6 +1,17 @@
 //! Validates changes against all schemas that apply to a namespace, both its own and inherited ones.
 //!
-//! A change is rejected only for violations that it introduces, so an existing violation does not block other writes.
+//! A schema validates a `NamespaceDocument`, here called `object`: one JSON object with a property for each key. It can
+//! also give a key *rules*, which are `x-confman-*` keywords such as `x-confman-immutable`. A change is rejected only
+//! for violations that it introduces, so an existing violation does not block other writes.
+//!
+//! A *binding* attaches a schema to a namespace, and `bound_at` is the cluster version at which that happened. The
+//! schema keeps the meaning that it had then, so that an upgrade does not change which values are valid. It is *bound
+//! again*, at the current version, when the namespace's settings change it in any way, even by a new `$comment`.
+//!
+//! In a binding from cluster version 5 on, `contentMediaType`, `contentEncoding` and `contentSchema` are enforced, and
+//! what the schema says about `db.max-size` also applies to other *spellings* of that name, such as `db.maxSize`. From
+//! version 6 on, it also applies to the *settings* inside Spring files, such as `db.max-size` in the key
+//! `application.yml`. From version 9 on, regular expressions read `\<` as a plain character, as JavaScript does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,6 +36,7 @@ pub struct SchemaSet {
     schemas: Vec<Arc<CompiledSchema>>,
     /// The version of each schema's binding, in the same order.
     bound_at: Vec<BindingVersion>,
+    /// The Spring applications whose files count like `application.yml`: `orders` stands for `orders.yml`.
     applications: Vec<String>,
 }
 
@@ -32,7 +44,8 @@ pub struct SchemaSet {
 pub struct OpenRequestChange<'a> {
     pub request: &'a RequestId,
     pub key: &'a ConfigKey,
-    /// The value that the request would publish, or `None` for a deletion.
+    /// The proposed value, which the request would publish, or `None` for a deletion. It has nothing to do with held
+    /// `ConfigMap`s or withheld changes.
     pub held: Option<SchemaValue>,
 }
 
@@ -54,13 +67,16 @@ pub struct RequestBreakage {
 }
 
 impl SchemaSet {
-    /// Creates a set in which each schema means what it did before cluster version 5.
+    /// Creates a set whose schemas count as bound before cluster version 5: they take key names literally, and do not
+    /// look inside text.
     pub fn new(schemas: Vec<Arc<CompiledSchema>>) -> Self {
         Self::from_bindings(schemas.into_iter().map(|schema| (schema, BindingVersion::default())))
     }
 
     /// Creates a set in which each schema means what it did when it was bound.
     pub fn from_bindings(bindings: impl IntoIterator<Item = (Arc<CompiledSchema>, BindingVersion)>) -> Self {
+        // A schema whose regular expressions mean something else from cluster version 9 on is compiled both ways.
+        // `meaning_at` picks the one for this binding. The other differences are decided on each call, by `bound_at`.
         let meanings = bindings.into_iter().map(|(schema, at)| (schema.meaning_at(at), at));
         let (schemas, bound_at) = meanings.unzip();
         Self {
@@ -77,7 +93,8 @@ impl SchemaSet {
         self
     }
 
-    /// Warns about each of `keys` whose settings a schema would check if it were bound again.
+    /// Warns about each of `keys` that has Spring settings which go unchecked only because a schema was bound before
+    /// cluster version 6.
     pub fn old_binding_warnings<'k>(&self, keys: impl IntoIterator<Item = &'k ConfigKey>) -> Vec<Warning> {
         let feature = Feature::SpringSettings;
         let mut warnings = Vec::new();
@@ -102,22 +119,30 @@ impl SchemaSet {
             .any(|schema| schema.summary().ineffective.depends_on_values())
     }
 
-    /// Warns about each key in `object` whose value escapes a keyword, because that is for another type.
+    /// Warns about each key in `object` whose value goes unchecked, because JSON Schema skips keywords that are for
+    /// another type.
+    ///
+    /// For example, the text `"100000"` satisfies `{"maximum": 100}`, since `maximum` applies only to numbers.
     pub fn value_warnings(&self, object: &NamespaceDocument) -> Vec<Warning> {
         let warnings = self.bindings().flat_map(|(schema, bound_at)| {
+            // This matches keys with their other spellings, and is `None` in a binding from before cluster version 5.
             let names = schema.key_names(bound_at);
             schema.summary().ineffective.value_warnings(object, names)
         });
         warnings.take(Warning::MAX_LISTED).collect()
     }
 
-    /// Returns whether some schema parses text.
+    /// Returns whether some schema enforces `contentMediaType` or `contentEncoding`, and so parses text values, for
+    /// example as YAML.
     pub fn checks_content(&self) -> bool {
         self.bindings()
             .any(|(schema, bound_at)| schema.checks_content(bound_at))
     }
 
-    /// Says why common parsers would refuse or misread `value`, in the format that a schema gives to it or to text in it.
+    /// Says why common parsers would refuse or misread `value`, even if the schemas accept it. Only text with a
+    /// `contentMediaType` is examined.
+    ///
+    /// An example is a number that is followed by a line break. That is valid JSON, but `Integer.parseInt` refuses it.
     pub fn describe_unportable(&self, key: &ConfigKey, value: &ConfigValue) -> Option<String> {
         if !self.checks_content() {
             return None;
@@ -130,6 +155,8 @@ impl SchemaSet {
             .find_map(|(schema, bound_at)| findings::describe_unportable(schema, bound_at, &object, &rules))
     }
 
+    /// Returns the key names of each schema that describes some key as a *structure*, which is an object or array.
+    /// Bindings from before cluster version 5 are left out.
     fn names_with_structures(&self) -> Vec<&KeyNames> {
         let names = self
             .bindings()
@@ -142,11 +169,17 @@ impl SchemaSet {
         !self.names_with_structures().is_empty()
     }
 
-    /// Warns once for each object or array whose members are among `keys`, where its keywords do not reach them.
+    /// Warns about `keys` that look like a member of an object or array in a schema, but are keys of their own, which
+    /// it does not check.
+    ///
+    /// Suppose that a schema describes the key `db` as an object with the property `port`. That checks the member
+    /// `port` in the value of `db`, but not a separate key `db/port`. Each such structure gets one warning, on the
+    /// first of its keys.
     pub fn member_warnings<'k>(&self, keys: impl IntoIterator<Item = &'k ConfigKey>) -> Vec<Warning> {
         let schemas = self.names_with_structures();
         let mut first_members = BTreeMap::new();
         for key in keys {
+            // `escaped_structure` returns `db` for `db/port`, unless a name or pattern of the schema covers that key.
             for structure in schemas.iter().filter_map(|names| names.escaped_structure(key.as_str())) {
                 first_members.entry(structure).or_insert(key);
             }
@@ -167,8 +200,8 @@ impl SchemaSet {
         self.schemas.is_empty()
     }
 
-    /// The approximate memory that this set keeps alive, in bytes, counting only schemas that are not in `counted`.
-    /// Adds them to it.
+    /// Returns the approximate memory of the schemas that are not in `counted`, in bytes, and adds their addresses to
+    /// it. Sets share schemas, and each must count only once.
     pub fn uncounted_bytes(&self, counted: &mut BTreeSet<usize>) -> usize {
         let schemas = self.schemas.iter();
         let new = schemas.filter(|schema| counted.insert(Arc::as_ptr(schema).addr()));
@@ -179,12 +212,13 @@ impl SchemaSet {
         &self.schemas
     }
 
-    /// Returns the keys that the schemas name in `properties`.
+    /// Returns the keys that the schemas name in `properties`, `required` or a dependency.
     pub fn property_names(&self) -> impl Iterator<Item = &str> {
         let schemas = self.schemas().iter();
         schemas.flat_map(|schema| schema.summary().key_names.listed_names())
     }
 
+    /// Returns the rules of `key` from all schemas combined: a flag such as `immutable` is set if any schema sets it.
     pub fn key_rules(&self, key: &str) -> KeyRules {
         let rules = self
             .bindings()
@@ -201,7 +235,8 @@ impl SchemaSet {
         self.any_rule_matches(KeyRules::is_masked)
     }
 
-    /// Returns the marks of each schema that has any. They can be kept without the schemas.
+    /// Returns, for each schema that has secrets, the part that tells which keys are encrypted or sensitive. It can be
+    /// kept in memory without the schema.
     pub fn secret_marks(&self) -> Vec<Arc<SecretMarks>> {
         let marks = self.bindings().map(|(schema, bound_at)| schema.secret_marks(bound_at));
         marks.flatten().collect()
@@ -215,18 +250,26 @@ impl SchemaSet {
         self.schemas.iter().any(|schema| schema.any_rule_matches(predicate))
     }
 
-    /// Returns true if no schema relates several keys, so a change can be validated without loading the other keys.
+    /// Returns true if a change can be validated without loading the other keys, because no keyword is about the
+    /// namespace as a whole.
+    ///
+    /// A top-level `required` makes this false: in a document with only the changed key, the required ones would seem
+    /// to be missing.
     pub fn is_property_only(&self) -> bool {
         self.schemas.iter().all(|schema| schema.is_property_only())
     }
 
-    /// Returns true if each violation depends on one key alone: on its value, or on its absence if it is `required`.
+    /// Like [`Self::is_property_only`], but allows a top-level `required`. Each violation then still depends on one key
+    /// alone: on its value or its absence.
+    ///
+    /// Validation may need all keys, but whether one key is valid never depends on another. Callers use this to check
+    /// fewer combinations of changes. A top-level `anyOf` makes both methods return false.
     pub fn has_independent_keys(&self) -> bool {
         self.schemas.iter().all(|schema| schema.summary().has_independent_keys)
     }
 
-    /// Returns true if validating `object` fits in the quick budget of about a millisecond per schema, and no
-    /// validator needs to be compiled again.
+    /// Returns true if validating `object` takes at most about a millisecond per schema, and no validator has been
+    /// evicted from the cache, which would mean compiling it again.
     pub fn fits_quick_budget(&self, object: &NamespaceDocument) -> bool {
         let rules = |key: &str| self.key_rules(key);
         self.bindings()
@@ -238,8 +281,10 @@ impl SchemaSet {
     pub fn is_valid_for_any_previous(&self, after: &NamespaceDocument, key: &ConfigKey) -> bool {
         let rules = |key: &str| self.key_rules(key);
         let key_rules = rules(key.as_str());
+        // Whether the change breaks one of these three rules depends on the previous value.
         let is_unrestricted =
             !key_rules.immutable && key_rules.deprecated.is_none() && self.secret_ref_violations(after).is_empty();
+        // With `None` for the previous document, every violation in `after` counts as new.
         let mut violations = self.bindings().flat_map(|(schema, bound_at)| {
             findings::new_violations(schema, bound_at, None, after, &rules, &self.applications)
         });
@@ -364,7 +409,8 @@ impl SchemaSet {
         } else if rules.immutable
             && let Some(name) = self.immutable_alias(key)
         {
-            // A second spelling would override the first, which a key that is validated on its own cannot see.
+            // The key is new, and is another spelling of an immutable name, such as `db.maxSize` for `db.max-size`. It
+            // could override that key, which `before` need not contain, so only the schema's spelling may be set.
             let message = format!("is set once, and only as {}", to_shown(&name));
             violations.push(key_violation(key.as_str(), confman::IMMUTABLE, message));
         }
@@ -375,6 +421,7 @@ impl SchemaSet {
         violations
     }
 
+    /// Returns the name that a schema marks as immutable, if `key` is immutable only as another spelling of it.
     fn immutable_alias(&self, key: &ConfigKey) -> Option<String> {
         self.bindings()
             .find_map(|(schema, bound_at)| schema.immutable_alias(key.as_str(), bound_at))

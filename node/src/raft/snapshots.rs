@@ -31,8 +31,10 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
     let mut triggered_at = None;
     // The end indexes of recent snapshots, oldest first.
     let mut snapshot_ends = VecDeque::new();
-    // Snapshots from before a restart are not in `snapshot_ends`, so a node that restarts often would never purge. At
-    // startup `log_bytes_since_snapshot` covers the whole log, which shows whether the log is already too large.
+    // Snapshots from before a restart are not in `snapshot_ends`, except the latest, so a node that restarts often
+    // would never collect enough of them to purge. At startup `log_bytes_since_snapshot` covers the whole log, which
+    // shows whether that has happened. A log normally has `RETAINED_INTERVALS` intervals of about `log_bytes` each,
+    // plus the one that is growing, so twice `RETAINED_INTERVALS` is clearly too much.
     let mut is_oversized =
         stats.log_bytes_since_snapshot() > options.log_bytes.saturating_mul(2 * RETAINED_INTERVALS as u64);
 
@@ -49,9 +51,12 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
             snapshot_ends.push_back(end);
         }
 
+        // Purge up to the oldest known snapshot once `RETAINED_INTERVALS` newer ones exist. An oversized log does not
+        // wait for those, and is purged up to the first snapshot that is known.
         let purge_up_to = (is_oversized || snapshot_ends.len() > RETAINED_INTERVALS)
             .then(|| snapshot_ends.pop_front())
             .flatten();
+        // That early purge happens only once. The flag stays set while there is no snapshot to purge up to.
         is_oversized &= purge_up_to.is_none();
 
         let bytes = stats.log_bytes_since_snapshot();

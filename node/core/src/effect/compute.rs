@@ -1,10 +1,23 @@
-//! Computes an [`Effect`]: resolves each key from the root down, once with the stored values and once with the edit.
+//! Computes an [`Effect`]: what an edit of one namespace changes in its effective view, and in those of its
+//! descendants. Each key is resolved from the root down, once with the stored values (`before`) and once with the edit
+//! (`after`).
 //!
-//! The namespace's own view comes first. Each descendant then starts from its parent's view, and records only the keys
-//! that it overrides. Keys are referred to by their index in the sorted list of edited keys, `base_keys`.
+//! A namespace's own value of a key *overrides* the one that it inherits, unless an ancestor has marked the key
+//! `final`: then the ancestor's value wins. If `/shop` has `limit: 10` and `/shop/eu` has `limit: 5`, then `/shop/eu`
+//! reads 5, or 10 if the key is final in `/shop`.
 //!
-//! An override *shields* a descendant from the edit, unless the key is `final`. It has a *gap* if it can still go away,
-//! because it is temporary or has not finished its rollout. The edit then counts as reaching that descendant.
+//! An override thus *shields* `/shop/eu` from an edit of `limit` in `/shop`. The shield has a *gap* if the override can
+//! still go away, because the change that created it is *unsettled*: it is temporary, or has not finished its rollout.
+//! The edit then counts as reaching `/shop/eu`, whose schema and approvers must accept it now.
+//!
+//! The value *beneath* an unsettled change is the one that it replaced, which applications may still have or get back.
+//! If `limit` is temporarily 20 with 10 beneath, a permanent 20 is a change, although `before` and `after` have equal
+//! values. `differs_beneath` records that.
+//!
+//! The parameter `view` is always the node's stored state, whereas a `ViewEffect` describes one effective view.
+//! `Effect::own` is that of the edited namespace, and its `base_keys` has a `KeyEffect` for each edited key, in key
+//! order. An `index` is a position in that list. Descendants share the list, and keep in `overrides` the entries that
+//! differ for them. A *lineage* is a namespace and its ancestors, nearest first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -62,14 +75,18 @@ impl Effect {
         let (mut effect, becomes_final) = compute_own_effect(view, namespace, ancestors, edit, true)?;
         // A new namespace has no keys, so the views of its descendants do not change.
         if !matches!(edit, Edit::Create) {
+            // `Shields` looks up unsettled changes. It is `None` before cluster version 5, where only published values
+            // count.
             let mut shields = Shields::new(view, &namespace.path)?;
             if let Some(shields) = &mut shields {
-                // Also compare the edit with the values that temporary or failed changes have replaced.
+                // This sets `differs_beneath` in `base_keys`, so it must run before the descendants share that list.
                 shields.look_beneath(&mut effect, written)?;
             }
             effect.add_descendants(view, &becomes_final, shields.as_mut())?;
             effect.merged_keys = effect.find_merged_keys(view, edit)?;
             if let Some(shields) = shields {
+                // The leader tests for a Spring merge only with the published override. Where that is temporary or has
+                // failed, this assumes a merge. It needs `merged_keys`, and the overrides that `find_gaps` has seen.
                 shields.add_merged_descendants(&mut effect);
             }
         }
@@ -92,11 +109,14 @@ impl Effect {
         ))
     }
 
-    /// Lists the overridden keys whose old or new value is an object or file. Spring merges those with the override, so
-    /// the edit may reach the descendant all the same.
+    /// Lists the edited keys that a descendant overrides, and whose old or new value is an object or file.
+    ///
+    /// Spring merges such a value with the override, so the edit may reach the descendant all the same: a new setting
+    /// in the `application.yml` of `/shop` also applies in `/shop/eu`, although that has its own file.
     fn find_merged_keys<V: StateView>(&self, view: &V, edit: &Edit<'_>) -> Result<Vec<ConfigKey>, V::Error> {
         let overridden = self.descendants.iter().flat_map(|it| it.overrides.keys());
         let overridden: BTreeSet<usize> = overridden.copied().collect();
+        // A governance edit, such as one of `final` or `inherit`, writes no value.
         if overridden.is_empty() || self.is_governance {
             return Ok(Vec::new());
         }
@@ -106,6 +126,7 @@ impl Effect {
             let mut is_merged = new_values
                 .get(&change.key)
                 .is_some_and(|new| spring_may_merge(&change.key, new));
+            // Load the old value only if the new one has not decided it, and the edited namespace itself stored it.
             if let Some(old) = change
                 .before()
                 .filter(|it| !is_merged && it.namespace == *self.own.path())
@@ -120,8 +141,15 @@ impl Effect {
         Ok(merged)
     }
 
-    /// Adds the view of each inheriting descendant. `becomes_final` has the keys that start to win over overrides, and
-    /// `shields` is `None` before cluster version 5.
+    /// Adds a `ViewEffect` for each inheriting descendant, parents first.
+    ///
+    /// A descendant starts with its parent's result. Each edited key for which it has a value of its own then goes one
+    /// of two ways. If that override has a gap, it is ignored, and the key is listed in `unshielded`. Otherwise it is
+    /// resolved against the parent's value, and the result goes into `overrides`.
+    ///
+    /// `becomes_final` has the keys that start to win over overrides. A descendant that loses its value to one of them
+    /// is added to `override_impact.overridden`, which makes the edit need an admin's approval. `shields` is `None`
+    /// before cluster version 5, where no override has a gap.
     fn add_descendants<V: StateView>(
         &mut self,
         view: &V,
@@ -134,6 +162,7 @@ impl Effect {
         }
 
         let keys: Vec<&ConfigKey> = self.own.base_keys.iter().map(KeyEffect::key).collect();
+        // Maps the path of each finished descendant to its position in `self.descendants`.
         let mut positions = BTreeMap::<&str, usize>::new();
         for namespace in &namespaces {
             // The parent is the nearest ancestor among the descendants so far, or else the edited namespace.
@@ -145,43 +174,51 @@ impl Effect {
             let parent = position.and_then(|it| self.descendants.get(*it)).unwrap_or(&self.own);
 
             let mut overrides = Arc::clone(&parent.overrides);
+            // Each pair is a key whose override is ignored, and an unsettled change whose end could take it away.
             let mut unshielded = parent.unshielded.clone();
             if let Some(shields) = &mut shields {
-                // A final key also overrides a value that the descendant has deleted, if that deletion can be taken
-                // back.
+                // An override is *returning* if the descendant has deleted it by an unsettled change, so that it can
+                // come back. The loop below sees only live values, but a key that becomes final defeats this one too.
                 let final_keys = becomes_final.iter().filter_map(|index| keys.get(*index).copied());
                 if shields.has_returning_override(&namespace.path, final_keys)? {
                     self.override_impact.overridden.insert(namespace.path.clone());
                 }
             }
 
-            for (index, own) in load_stored_values(view, &namespace.path, &keys)? {
+            for (index, own_value) in load_stored_values(view, &namespace.path, &keys)? {
                 if becomes_final.contains(&index) {
                     self.override_impact.overridden.insert(namespace.path.clone());
                 }
-                if let Some(above) = parent.overrides.get(&index).or(parent.base_keys.get(index)) {
+                // What the edit does to this key in the parent's effective view. `base_keys` has every index.
+                if let Some(in_parent) = parent.overrides.get(&index).or(parent.base_keys.get(index)) {
+                    // `find_gaps` lists the unsettled changes without which the override would not win: those that gave
+                    // this descendant its value, or one that flipped `final` in the edited namespace. It lists none if
+                    // the edit leaves the key as it is in the parent, or the key is final there before or after.
                     let gaps = shields
                         .as_mut()
-                        .map(|shields| shields.find_gaps(&namespace.path, above));
+                        .map(|shields| shields.find_gaps(&namespace.path, in_parent));
                     let gaps = gaps.transpose()?.unwrap_or_default();
-                    // Leave the override out, so that this view shows the edit, and note which changes hide it for now.
+                    // Ignore the override, so that this descendant gets the edit as its parent does.
                     if !gaps.is_empty() {
-                        unshielded.extend(gaps.into_iter().map(|change| (above.key.clone(), change)));
+                        unshielded.extend(gaps.into_iter().map(|change| (in_parent.key.clone(), change)));
                         continue;
                     }
-                    // A lasting override shields this view even if its parent's has a gap.
-                    unshielded.retain(|(key, _)| *key != above.key);
+                    // An override without a gap shields this descendant, even if that of its parent has one.
+                    unshielded.retain(|(key, _)| *key != in_parent.key);
 
+                    // `differs_beneath` is about the inherited value. This descendant reads that value after the edit
+                    // only if it is final. Otherwise it reads its own, and what lies beneath the other is irrelevant.
                     let key = KeyEffect {
-                        differs_beneath: above.differs_beneath && above.is_final(),
-                        key: above.key.clone(),
-                        before: resolve_override(above.before.clone(), Some(own.clone())),
-                        after: resolve_override(above.after.clone(), Some(own)),
+                        differs_beneath: in_parent.differs_beneath && in_parent.is_final(),
+                        key: in_parent.key.clone(),
+                        before: resolve_override(in_parent.before.clone(), Some(own_value.clone())),
+                        after: resolve_override(in_parent.after.clone(), Some(own_value)),
                     };
                     Arc::make_mut(&mut overrides).insert(index, key);
                 }
             }
 
+            // The descendant inherits, so it has all of its parent's schemas and sources of values, and adds itself.
             let own_schema = Some(namespace).filter(|it| it.settings.governance.schema.is_some());
             let child = ViewEffect {
                 schema_owners: own_schema.into_iter().chain(&parent.schema_owners).cloned().collect(),
@@ -207,7 +244,9 @@ fn resolve_override(inherited: Option<EffectiveValue>, own: Option<EffectiveValu
     }
 }
 
-/// The effect on the edited namespace alone, and the indexes of the keys that become final.
+/// Returns the effect on the edited namespace alone, and the indexes of the keys that become final.
+///
+/// `ancestors` is nearest first. If `inherits_values` is false, their values are ignored.
 fn compute_own_effect<V: StateView>(
     view: &V,
     namespace: &Arc<ConfigNamespace>,
@@ -223,8 +262,10 @@ fn compute_own_effect<V: StateView>(
         Edit::Values(_) | Edit::Final(..) | Edit::Create => Arc::clone(namespace),
     };
 
+    // A namespace that is being created has inherited nothing so far, so each inherited key is new to it.
     let inherits_before = namespace.settings.governance.inherit && !matches!(edit, Edit::Create);
     let inherits_after = edited.settings.governance.inherit;
+    // The *providers* are the ancestors that pass values down: all up to the nearest with `inherit: false`, inclusive.
     let providers =
         inheritance_chain(iter_lineage(ancestors)).filter(|_| inherits_values && (inherits_before || inherits_after));
     let providers: Vec<&ConfigNamespace> = providers.collect();
@@ -232,21 +273,21 @@ fn compute_own_effect<V: StateView>(
     let keys: Vec<&ConfigKey> = edits.keys().collect();
 
     // Resolve what the namespace inherits for each key, starting with the farthest ancestor.
-    let mut above = BTreeMap::<usize, EffectiveValue>::new();
+    let mut from_ancestors = BTreeMap::<usize, EffectiveValue>::new();
     for provider in providers.iter().rev() {
-        for (index, own) in load_stored_values(view, &provider.path, &keys)? {
-            let resolved = resolve_override(above.remove(&index), Some(own));
-            above.extend(resolved.map(|resolved| (index, resolved)));
+        for (index, own_value) in load_stored_values(view, &provider.path, &keys)? {
+            let resolved = resolve_override(from_ancestors.remove(&index), Some(own_value));
+            from_ancestors.extend(resolved.map(|resolved| (index, resolved)));
         }
     }
 
-    let mut own: BTreeMap<usize, EffectiveValue> =
+    let mut own_values: BTreeMap<usize, EffectiveValue> =
         load_stored_values(view, &namespace.path, &keys)?.into_iter().collect();
-    let (mut shared, mut inherited) = (Vec::new(), BTreeMap::new());
+    let (mut base_keys, mut inherited) = (Vec::new(), BTreeMap::new());
     let (mut final_keys, mut becomes_final) = (Vec::new(), BTreeSet::new());
     for (index, (key, key_edit)) in edits.into_iter().enumerate() {
-        let (above, before) = (above.remove(&index), own.remove(&index));
-        let change = key_edit.apply(view, &namespace.path, &key, before.as_ref())?;
+        let (ancestor_value, own_before) = (from_ancestors.remove(&index), own_values.remove(&index));
+        let change = key_edit.apply(view, &namespace.path, &key, own_before.as_ref())?;
 
         if change.becomes_final {
             becomes_final.insert(index);
@@ -254,18 +295,23 @@ fn compute_own_effect<V: StateView>(
         if change.affects_final {
             final_keys.push(key.clone());
         }
-        if let Some(above) = above.as_ref().filter(|_| before.is_some() != change.after.is_some()) {
-            inherited.insert(key.clone(), Origin::clone(&above.origin));
+        // `inherited` has the ancestor's value that a new override hides, or that a deletion reveals. Diffs show it in
+        // place of the namespace's missing value.
+        let is_added_or_deleted = own_before.is_some() != change.after.is_some();
+        if let Some(ancestor_value) = ancestor_value.as_ref().filter(|_| is_added_or_deleted) {
+            inherited.insert(key.clone(), Origin::clone(&ancestor_value.origin));
         }
 
-        shared.push(KeyEffect {
+        base_keys.push(KeyEffect {
             key,
-            before: resolve_override(above.clone().filter(|_| inherits_before), before),
-            after: resolve_override(above.filter(|_| inherits_after), change.after),
+            before: resolve_override(ancestor_value.clone().filter(|_| inherits_before), own_before),
+            after: resolve_override(ancestor_value.filter(|_| inherits_after), change.after),
             differs_beneath: false,
         });
     }
 
+    // `schema_owners` are the namespaces whose schemas apply, and follow the settings after the edit. `lineage` keeps
+    // the settings before it, which decide who must approve.
     let after = std::iter::once(&edited).chain(ancestors);
     let owners: Vec<_> = schema_lineage(after.clone().map(Arc::as_ref))
         .map(|it| &it.path)
@@ -275,8 +321,9 @@ fn compute_own_effect<V: StateView>(
             namespace: Arc::clone(namespace),
             lineage: std::iter::once(namespace).chain(ancestors).cloned().collect(),
             schema_owners: after.filter(|it| owners.contains(&&it.path)).cloned().collect(),
+            // How many namespaces at the start of `lineage` supply values after the edit: this one and its providers.
             layer_count: 1 + if inherits_after { providers.len() } else { 0 },
-            base_keys: shared.into(),
+            base_keys: base_keys.into(),
             overrides: Arc::default(),
             unshielded: Vec::new(),
         },
@@ -292,11 +339,13 @@ fn compute_own_effect<V: StateView>(
     Ok((effect, becomes_final))
 }
 
+/// What an edit does to the namespace's own value of one key.
 #[derive(Clone, Copy)]
 enum KeyEdit {
     Put(Digest),
     Delete,
     SetFinal(bool),
+    /// Leaves it alone. The effective value can still change, if the namespace starts or stops inheriting.
     Keep,
 }
 
@@ -305,11 +354,13 @@ struct KeyEditResult {
     after: Option<EffectiveValue>,
     /// True if the key starts to override the values that descendants have for it.
     becomes_final: bool,
-    /// True if the edit changes the value of a live, final key, or sets or clears `final` on a live key.
+    /// True if the edit writes a final key, or sets or clears `final` on a live key. Such keys go into `final_keys`,
+    /// where the leader checks them against other spellings in descendants.
     affects_final: bool,
 }
 
 impl KeyEdit {
+    /// Returns what becomes of `before`, the live value that `namespace` itself stores for `key`.
     fn apply<V: StateView>(
         self,
         view: &V,
@@ -383,6 +434,7 @@ fn key_edits<V: StateView>(
     Ok(edits)
 }
 
+/// Returns whether `namespace` itself marks `key` as `final`, even if the key is deleted.
 fn is_final<V: StateView>(view: &V, namespace: &NamespacePath, key: &ConfigKey) -> Result<bool, V::Error> {
     Ok(view.described_entry(namespace, key)?.is_some_and(|it| it.meta.is_final))
 }
@@ -393,6 +445,8 @@ fn load_stored_values<V: StateView>(
     namespace: &NamespacePath,
     keys: &[&ConfigKey],
 ) -> Result<Vec<(usize, EffectiveValue)>, V::Error> {
+    // For many keys, it is cheaper to list the namespace and look up only those that it has. A listing that reaches
+    // `limit` may be incomplete, so every key is looked up after all.
     let limit = keys.len().saturating_mul(LISTED_KEYS_PER_LOOKUP);
     let listed = (keys.len() > LISTED_KEYS_PER_LOOKUP).then(|| view.list_keys(namespace, limit));
     let candidates: Vec<usize> = match listed.transpose()? {

@@ -29,22 +29,29 @@ fn conditions(action: &ActionView, has_kubernetes: bool) -> String {
     text
 }
 
-/// Returns the action's command with the caller's global options.
+/// Adapts the command that the nodes suggest to the caller, and adds the caller's global options, such as `--context`.
+///
+/// `has_kubernetes` is false if it has to work without Kubernetes. `action.namespace` is a Confman path, whereas `-n`
+/// takes a Kubernetes namespace.
 fn command(action: &ActionView, has_kubernetes: bool) -> String {
     let arguments = action.command.trim_start_matches("kubectl confman ");
     if let (Some(id), Some(name)) = (&action.request, &action.request_name)
         && matches!(action.action, ActionKind::Activate | ActionKind::Deactivate)
         && action.object.is_none()
     {
-        // Unlike the ID, the name can also mean a standby change of another namespace.
+        // A standby change is shown by name: `activate id-1 --end` becomes `activate off --end --in /shop`. Unlike the
+        // ID, the name can also mean a standby change of another namespace, hence `--in`.
         let by_name = arguments.replacen(id.as_str(), &shell_quote(name), 1);
         let within = shell_quote(action.namespace.as_str());
         return format!("{KUBECTL_CONFMAN} {} --in {within}", sanitize(&by_name));
     }
     let Some(object) = named_object(action) else {
+        // The command names no Kubernetes object, as in `undo id-1`, so its arguments stay as they are.
         return format!("{KUBECTL_CONFMAN} {}", sanitize(arguments));
     };
-    // Without Kubernetes, there is no Kubernetes namespace to choose.
+    // The command names an object, as in `undo limit-2000 -n shop`, so the caller's own `-n` is left out. Without
+    // Kubernetes, there is no Kubernetes namespace to choose: it becomes `undo limit-2000`, or `undo id-1` if the nodes
+    // sent no `requestName`.
     let arguments = match action.name().filter(|_| !has_kubernetes) {
         Some(name) => arguments.replacen(&format!("{} -n {}", object.name, object.kubernetes_namespace), name, 1),
         None => arguments.to_owned(),
@@ -52,6 +59,7 @@ fn command(action: &ActionView, has_kubernetes: bool) -> String {
     format!("{} {}", prefix_without_namespace(), sanitize(&arguments))
 }
 
+/// Returns the `PublishRequest` object that the command names as `NAME -n NAMESPACE`, if any.
 fn named_object(action: &ActionView) -> Option<ObjectView> {
     action.object.clone().or_else(|| legacy_object(action))
 }

@@ -23,9 +23,13 @@ const MAX_CONTRIBUTORS: usize = 128;
 
 /// Links `request` to its previous revision, and returns that one if it must be stored again with [`replace`].
 ///
-/// `amends` names an earlier request that this one replaces, even if it is open. `resubmits` names a closed one or, for
-/// a Kubernetes object, the last edit of its `ConfigSet`. The link is stored in `resubmits` either way. `request` is
-/// already final if it changes nothing.
+/// There are three cases, and each leaves the link in `request.resubmits`. First, `spec.amends` names a request to
+/// replace, even an open one. Second, an HTTP request `resubmits` a closed one, which the caller has checked. In both,
+/// the earlier contributors carry over, so they cannot approve. Third, for the Kubernetes object of a `ConfigSet`, the
+/// caller has set `resubmits` to the set's last unpublished edit.
+///
+/// A request's state `is_final` once it is published or closed. The new `request` starts that way if it changes
+/// nothing.
 pub(super) fn link<V: StateView>(
     context: &Context<'_, V>,
     caller: &Caller,
@@ -52,7 +56,8 @@ pub(super) fn link<V: StateView>(
         check_amendment(context, &earlier, request)?;
         request.resubmits = amends;
     } else if request.object.is_some() {
-        // Admission names the contributors of a `ConfigSet`, and the operator withdraws its requests.
+        // This is an edit of a `ConfigSet`. Admission has already named its contributors, so none are copied. The
+        // operator withdraws the earlier request, so an open one is not returned: `replace` would withdraw it here.
         return Ok(Some(earlier).filter(|it| it.state.is_final()));
     }
     request.contributors.extend(earlier.contributors.iter().cloned());
@@ -112,6 +117,8 @@ fn check_amendment<V: StateView>(
         let changed = history
             .changed_since(&request.namespace, change.key, *base)
             .map_err(ApplyError::Storage)?;
+        // Only a new permanent value can be overwritten by mistake, so a temporary change, or one that has been undone,
+        // needs no `expectedVersion`. Before cluster version 5, every new version does.
         if matches!(changed, Changed::Permanently(_)) || !context.has(Feature::UnsettledChanges) {
             overwritten.get_or_insert(change);
         }
@@ -152,7 +159,7 @@ pub(super) fn replace<V: StateView>(
     }
 }
 
-/// A `ConfigSet`, as far as the names of its requests tell.
+/// Identifies a `ConfigSet` by the name of one of its `PublishRequest` objects: `limits-3fa9c1d2` gives `limits`.
 #[derive(Clone, Copy)]
 pub(crate) struct ConfigSetName<'a> {
     kubernetes_namespace: &'a str,
@@ -168,7 +175,11 @@ impl<'a> ConfigSetName<'a> {
         })
     }
 
-    /// Only the request of a `ConfigSet` is named after its stamp's nonce: other objects are named before they have one.
+    /// Returns the `ConfigSet` that the submitted object belongs to, if any.
+    ///
+    /// `statement` is the content of the object's stamp, whose `nonce` is a random value that admission chooses. A
+    /// `ConfigSet`'s request is named after the set and the first eight digits of that nonce. Any other object is named
+    /// before it has a nonce, so its name does not match.
     pub(crate) fn of_submission<V: StateView>(
         context: &Context<'_, V>,
         statement: &'a RequesterStatement,
@@ -178,6 +189,7 @@ impl<'a> ConfigSetName<'a> {
         set.filter(|set| has_revisions && request_name(set.name, &statement.nonce) == statement.name)
     }
 
+    /// Returns the `ConfigSet` whose last edit is `request`, if any.
     fn of_last_edit<V: StateView>(
         context: &Context<'_, V>,
         request: &'a PublishRequest,
@@ -189,8 +201,11 @@ impl<'a> ConfigSetName<'a> {
         Ok((set.last_edit(context)?.as_ref() == Some(&request.id)).then_some(set))
     }
 
-    /// The request of the set's last edit. It is stored among the applied specs, under the set's name and the zero
-    /// digest.
+    /// The request of the set's last edit.
+    ///
+    /// The *applied specs* are a table that maps the name of a `PublishRequest` object and the digest of its spec to
+    /// the request that published it. The last edit is stored in the same table, under the set's name and the zero
+    /// digest, which no spec has.
     fn last_edit<V: StateView>(self, context: &Context<'_, V>) -> ApplyResult<Option<RequestId>, V> {
         let row = context
             .view
@@ -212,6 +227,7 @@ impl<'a> ConfigSetName<'a> {
         Ok(last.map(|it| it.id))
     }
 
+    /// Returns the write that records `request_id` as the set's last edit.
     pub(crate) fn last_edit_row(self, request_id: &RequestId) -> Change {
         Change::PutAppliedSpec {
             kubernetes_namespace: self.kubernetes_namespace.to_owned(),

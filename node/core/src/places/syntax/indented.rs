@@ -1,8 +1,13 @@
 //! Reads texts whose indentation is their structure: YAML, sections as in `HAProxy`, and plain lines.
 //!
-//! The result is a `Tree`, whose nodes are referred to by index. A line belongs to the nearest open node that is
-//! indented less. `pool: 10` is a member, and `- a` is a list item. Any other line is plain, such as `backend web` and
-//! the `timeout server 5s` below it, which become a section and one of its directives.
+//! The result is a `Tree`, which tells which setting each line belongs to. The module `places` compares the trees of a
+//! file's versions, to find that a change edited `pool` under `db`, and whether a later version keeps that edit.
+//! Replaying the Raft log must give the same tree, so reading any text differently needs a new cluster version. No text
+//! is rejected.
+//!
+//! Nodes are referred to by index. A line belongs to the nearest open node that is indented less. `pool: 10` is a
+//! member, and `- a` is a list item. Any other line is plain, such as `backend web` and the `timeout server 5s` below
+//! it, which become a section and one of its directives.
 
 use super::words::{assignment, mapping, split_words};
 use super::{Label, Line, Tree};
@@ -69,7 +74,11 @@ impl Reader<'_> {
         0
     }
 
-    /// A list can stand in the same column as its name.
+    /// Returns the node that a line starting at `column` belongs to, and closes the open nodes that it is not inside.
+    ///
+    /// The parent must be indented less, with one exception: YAML allows `- a` in the same column as the `hosts:` above
+    /// it, so a list item (`is_item`) also belongs to a member in its own column. If no node is left open, the parent
+    /// is the current YAML document, which is created at `line` if needed.
     fn find_parent(&mut self, column: usize, is_item: bool, line: usize) -> usize {
         while let Some(&(node, opened_at)) = self.open.last() {
             let is_its_list = is_item && matches!(self.tree.nodes[node].label, Label::Member(_));

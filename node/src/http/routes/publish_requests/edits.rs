@@ -1,4 +1,14 @@
-//! What a published request changed, compared with the last good values before it.
+//! Tells which keys a published request changed, and from which values. Reverts and promotions to another environment
+//! start from this.
+//!
+//! A key's *permanent* value is its newest one that is not temporary (`expiresAfter`) and has not been undone. Its
+//! *last good* value, in this file, is the newest permanent one that has not failed in a rollout, and keeps no edit of
+//! one that has. Suppose that `limit` was 10, a change to 20 failed but stayed published, and the request set 30. It
+//! then changed `limit` from 10, so a revert does not bring back 20.
+//!
+//! `base_version` is the key's last version when the request was submitted. `as_of` is the log index of its
+//! publication: later failures and undos are ignored. `History` answers with a version's `number`, and the `digest` of
+//! its value if it has one.
 
 use confman_core::entry::Version;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
@@ -6,7 +16,10 @@ use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
 
-/// Lists the keys that `request` changed. One that had its value already counts too if that value had failed.
+/// Lists the keys that `request` changed, compared with their last good values.
+///
+/// A key is `is_unchanged` if it already had the requested value, so that the request wrote no version of it. It is
+/// listed all the same if that value had failed: in the example above, asking for 20 again is a change from 10.
 pub(in crate::http::routes) fn changes_of<'r>(
     history: &mut History<'_, SnapshotView<'_>>,
     request: &'r PublishRequest,
@@ -15,6 +28,8 @@ pub(in crate::http::routes) fn changes_of<'r>(
     let mut changes = Vec::new();
     for change in request.changes() {
         let (key, base) = (change.key, change.base_version);
+        // `last_good_as_of` starts at the version that `permanent_at` returns, and goes further back only past
+        // failures. So the two differ only if the permanent value had failed, or kept an edit that had.
         if !change.is_unchanged
             || history.last_good_as_of(namespace, key, base, as_of)?.digest
                 != history.permanent_at(namespace, key, base)?.digest
@@ -26,6 +41,8 @@ pub(in crate::http::routes) fn changes_of<'r>(
 }
 
 /// Loads the last good version, own or inherited, before `change` of `request`.
+///
+/// Returns `None` if there was none, or it is no longer stored. The version may be a deletion, or have an erased value.
 pub(in crate::http::routes) fn replaced_version<'v>(
     view: &SnapshotView<'v>,
     history: &mut History<'_, SnapshotView<'v>>,
@@ -34,10 +51,13 @@ pub(in crate::http::routes) fn replaced_version<'v>(
 ) -> Result<Option<Version>, ReadError> {
     let (key, as_of) = (change.key, request.published_index());
     let own = history.last_good_as_of(&request.namespace, key, change.base_version, as_of)?;
+    // If the request added an override or deleted one, it recorded which version of which ancestor was inherited.
     let inherited = request
         .inheritance
         .as_ref()
         .and_then(|recorded| recorded.inherited.get(key));
+    // That version applied only if the namespace had no value of its own. A missing digest does not prove this if the
+    // version `is_lost`, which means that retention or an erasure has removed its value.
     match inherited.filter(|_| own.digest.is_none() && !own.is_lost) {
         Some(origin) => {
             let good = history.last_good_as_of(&origin.namespace, key, origin.version, as_of)?;

@@ -98,12 +98,16 @@ pub(super) fn config_maps(state: &State) -> Result<String, Failure> {
     Ok(text)
 }
 
+/// Returns the live `map` as a manifest for Git, without the labels and annotations that Confman and deployers added.
 pub(super) fn to_manifest(map: &ConfigMap) -> Value {
     let mut clean = map.clone();
-    // Without the signs of Argo CD, `release` also removes the protection that the live object keeps.
+    // Adoption added annotations that keep deployers from pruning the ConfigMap, and `release` removes them. But it
+    // keeps those for Argo CD (`Prune=false` and `IgnoreExtraneous`) if it finds an Argo CD field manager or tracking
+    // ID. They do not belong in Git, so remove those two signs first.
     clean.metadata.managed_fields = None;
     clean.annotations_mut().remove("argocd.argoproj.io/tracking-id");
     adoption::release(&mut clean.metadata);
+    // This must follow `release`, which reads from `confman.io/added-options` which protection adoption added.
     clean.metadata.labels = without_generated_marks(clean.labels());
     clean.metadata.annotations = without_generated_marks(clean.annotations());
     manifest(&clean)

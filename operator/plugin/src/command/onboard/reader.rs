@@ -1,4 +1,8 @@
 //! Plans `--reader`: the role of a workload's ServiceAccount, and what must be in place before its pods use it.
+//!
+//! A *reader* is a workload that gets its values from the nodes over HTTP, with a `ServiceAccount` token. The operator
+//! reports the address of the nodes and the `ConfigMap` with their CA in `status.connection` of the `ConfigNamespace`,
+//! so a first run does not know them yet.
 
 use confman_api::principal::Principal;
 use confman_crds::{ConfigNamespace, Connection, IssuerSubjects};
@@ -31,7 +35,10 @@ fn account(workload: &Workload) -> &str {
     name.filter(|name| !name.is_empty()).unwrap_or(DEFAULT_ACCOUNT)
 }
 
-/// Returns the patch of the workload; `None` if it needs none, or the address is not known yet.
+/// Returns the patch that makes `workload` a reader; `None` if it needs none, or the address is not known yet.
+///
+/// The patch mounts a volume with a token and any CA, and sets `CONFMAN_URL`, `CONFMAN_TOKEN_FILE` and, with a CA,
+/// `CONFMAN_CA_FILE` in the containers. `notes` collects advice for the user.
 pub(super) fn patch(
     input: &Input,
     state: &State,
@@ -40,6 +47,7 @@ pub(super) fn patch(
     notes: &mut Vec<String>,
 ) -> Result<Option<JsonPatch>, Failure> {
     let connection = state.connection();
+    // The operator has finished with the object and reported no address, so waiting would not help.
     if connection.is_none() && state.config_namespace.as_ref().is_some_and(is_in_force) {
         return Err(FailureKind::Rejected.with_message(format!(
             "ConfigNamespace {} has no status.connection, so the address and the CA are unknown.\nUpgrade the CRDs and \
@@ -49,6 +57,9 @@ pub(super) fn patch(
     }
     let doubt = check_tokens(input, state)?;
     let mut operations = reader_template::operations(workload, &input.args.containers, connection, notes)?;
+    // With `--restart`, the workload gets changes through new pods. If it has or gets a place in `spec.rollout`,
+    // `opt_in` adds the annotation `confman.io/rollout`, which lets the operator restart it. It fails if that names
+    // another `ConfigNamespace`.
     if input.args.restarts() && canary != Canary::Unavailable {
         operations.extend(switch::opt_in(input, workload)?);
     }
@@ -64,6 +75,8 @@ pub(super) fn patch(
             )
         }));
     }
+    // Without the address, the patch is incomplete and is discarded. It is planned all the same, so that the user sees
+    // conflicts and notes before the role is requested.
     Ok(to_patch(workload, operations).filter(|_| connection.is_some()))
 }
 
