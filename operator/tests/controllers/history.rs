@@ -130,8 +130,10 @@ async fn parent_edit_retries_refusals_only_if_it_can_clear_them() {
     let namespaces = world.api::<ConfigNamespace>();
     let described = json!({"spec": {"description": "All teams"}});
     namespaces.merge("teams", &described).await.expect("it can be edited");
+    let edited_at = std::time::Instant::now();
     eventually("the parent has been at rest since its edit", async || {
-        let is_declared = last_index().await > index;
+        // While the edit's reconcile runs, the parent still reports the age of the one before it.
+        let is_declared = last_index().await > index && edited_at.elapsed().as_secs() >= 2;
         let states = reconcile_states(&world, "ConfigNamespace").await;
         let ages: Vec<_> = states.iter().map(|it| it["endedSecondsAgo"].as_u64()).collect();
         ensure(is_declared && ages.iter().all(|age| *age >= Some(2)), ages)
