@@ -18,11 +18,8 @@ use serde::{Deserialize, Serialize};
 use crate::seeds::read_variable;
 
 pub const CAPTURE_VARIABLE: &str = "CONFMAN_CAPTURE_LOGS";
-/// The test module whose logs exist to be recorded, so that all of them are.
-pub const VERSION_GATES: &str = "version_gates";
-/// Tests of limits have longer logs and larger entries, which would only fill the recording.
+/// Tests of limits have longer logs, which would only fill the recording.
 const MAX_LOG_ENTRIES: usize = 160;
-const MAX_PROPOSAL_BYTES: usize = 8192;
 /// The limit for one source at one cluster version, since a model check tries millions of entries.
 const MAX_ENTRIES: usize = 3000;
 
@@ -77,17 +74,11 @@ pub(crate) fn capture_last_entry<'a>(state: &MemoryState, log: impl Iterator<Ite
     }
     *count += 1;
 
-    // Returns the digest of a log that goes on with `entry`, or `None` if that entry is too large to record.
     let extend_digest = |log: Digest, (position, proposal): &(LogPosition, &Proposal)| {
-        let json = serde_json::to_vec(&(log, position, proposal)).expect("an entry serialises");
-        (json.len() <= MAX_PROPOSAL_BYTES || source.starts_with(VERSION_GATES)).then(|| Digest::of(&json))
+        Digest::of(&serde_json::to_vec(&(log, position, proposal)).expect("an entry serialises"))
     };
-    let Some(before) = earlier.iter().try_fold(Digest::ZERO, extend_digest) else {
-        return;
-    };
-    let Some(after) = extend_digest(before, last) else {
-        return;
-    };
+    let before = earlier.iter().fold(Digest::ZERO, extend_digest);
+    let after = extend_digest(before, last);
     let entry = CapturedEntry {
         source,
         before,

@@ -2,7 +2,8 @@
 
 use std::convert::Infallible;
 
-use confman_core::deploy::{Audience, DEPLOYS_LABEL, blocked_deploys, unapproved_deploys};
+use confman_core::cluster::NEWEST_VERSION;
+use confman_core::deploy::{Audience, DEPLOYS_LABEL, blocked_deploys, file_digest, unapproved_deploys};
 use confman_core::digest::Digest;
 use confman_core::entry::EntryMeta;
 use confman_core::namespace::{Governance, NamespaceSettings, governance_digest};
@@ -14,12 +15,12 @@ use confman_core::rollout::{Batch, HeldState, Rollout};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::verdict::Verdict;
 use confman_core::warning::Warning;
-use confman_testing::builders::{caller, key, path, result_label, settings, value, workflow};
+use confman_testing::builders::{caller, key, path, put_namespace_command, result_label, settings, value, workflow};
 use confman_testing::world::{World, lineage};
 use serde_json::{Value, json};
 
 use crate::governance::payments;
-use crate::scenario::{run_at, run_to_world};
+use crate::scenario::{ScenarioRunner, run_at, run_to_world};
 
 pub(crate) const FOLDER: &str = r#"{"web":{"folder":"web"}}"#;
 const ONE_FILE: &str = r#"{"web":{"folder":"web","files":["port"]}}"#;
@@ -331,4 +332,50 @@ fn child_with_only_an_approver_rule_is_announced() {
         Warning::DEPLOYS_BLOCKED
     );
     assert_eq!(publish(&mut world, deploy("/pay", "web¦port")), "ApprovalRequired");
+}
+
+/// The failed change is still the live version, so a rule that asked for that would decide both deploys the other way.
+#[test]
+fn failed_change_does_not_decide_whether_a_deploy_overrides_a_kill_switch() {
+    let stage =
+        json!({"name": "one", "pods": {"number": 1}, "restart": true, "health": {"workloads": ["Deployment web"]}});
+    for (name, before, is_refused) in [("web¦new", None, true), ("web¦old", Some("1"), false)] {
+        let mut runner = ScenarioRunner::at_version(NEWEST_VERSION);
+        let play = |runner: &mut ScenarioRunner, steps: &str| {
+            for step in steps.split("; ") {
+                let result = runner.execute_line(step);
+                assert!(!result.starts_with("refused"), "{step}: {result}");
+            }
+        };
+        play(
+            &mut runner,
+            "operator initialises c1 admins=root,ruth unreviewed; root makes /p editor=ada publisher=bob; \
+             root makes /p/app; bob writes /p/app/web¦old value=1",
+        );
+        let mut settings = accepting(FOLDER, Governance::inherited());
+        let rollout = json!({"rollout": {"stages": [stage]}});
+        settings.labels.insert(SAFEGUARDS_LABEL.to_owned(), rollout.to_string());
+        let accepted = runner
+            .world
+            .apply_seconded(put_namespace_command("root", "/p/app", settings));
+        accepted.expect("deploys are accepted");
+        play(
+            &mut runner,
+            "bob writes /p/app/web¦new value=2; bob deletes /p/app/web¦old; operator starts /p/app; operator halts /p/app; \
+             ada asks /p/web¦new value=0 standby=new-off called=n; bob approves n http; bob activates n; \
+             ada asks /p/web¦old value=0 standby=old-off called=o; bob approves o http; bob activates o",
+        );
+
+        let change = DeployedValue {
+            before: before.map(|text| file_digest(&value(text))),
+            value: Some(value("3")),
+        };
+        let result = runner.world.apply(Command::PublishDeploy(PublishDeploy {
+            changes: [(key(name), change)].into(),
+            ..deploy("/p/app", name)
+        }));
+        let refusal = result.err().map(|rejection| rejection.to_string());
+        assert_eq!(refusal.is_some(), is_refused, "{refusal:?}");
+        assert!(refusal.iter().all(|text| text.contains("standby")), "{refusal:?}");
+    }
 }

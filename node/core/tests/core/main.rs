@@ -21,6 +21,7 @@ mod limits;
 mod liveness;
 mod loosening_authors;
 mod machine_rules;
+mod managed_keys;
 mod mixed_histories;
 mod model;
 mod names;

@@ -1,4 +1,4 @@
-//! Shows both sides of the version gates that no scenario reaches. Each release records these logs for the replay test.
+//! Shows both sides of the version gates that no scenario reaches.
 
 use confman_core::access::Role;
 use confman_core::audit::AuditAction;
@@ -224,4 +224,16 @@ fn deploy_is_tested_on_a_temporary_value_with_deploy_trials() {
         })))
     });
     assert_eq!(results, ["RolloutRefused", "ok"]);
+}
+
+#[test]
+fn more_than_256_namespaces_get_paths_with_many_delegations() {
+    let results = before_and_after(Feature::ManyDelegations, |runner| {
+        let delegations: Vec<String> = (0..257).map(|team| format!("team-{team}:/p")).collect();
+        play(runner, &format!("root governs c1 delegating={}", delegations.join(",")))
+    });
+    assert!(
+        results[0].contains("InvalidField") && !results[1].contains("refused"),
+        "{results:?}"
+    );
 }

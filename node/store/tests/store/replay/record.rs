@@ -7,7 +7,7 @@ use confman_core::apply::{Transition, apply};
 use confman_core::memory::MemoryState;
 use confman_core::proposal::Proposal;
 use confman_core::state::StateView as _;
-use confman_testing::capture::{CAPTURE_VARIABLE, CapturedLog, VERSION_GATES, read_captured_logs};
+use confman_testing::capture::{CAPTURE_VARIABLE, CapturedLog, read_captured_logs};
 use confman_testing::recording::{Recorder, Recording, recorded_releases};
 
 use super::as_in_log;
@@ -15,8 +15,11 @@ use super::result::EntryResult;
 use super::sentences::record_sentences;
 
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
-/// How many logs of each test module are kept for each cluster version, even if they show nothing new.
-const LOGS_PER_MODULE: usize = 2;
+/// A test with at most this many logs for a cluster version has chosen its cases, such as both sides of a limit. One with
+/// more is a table, a model check or a random history.
+const MAX_CHOSEN_LOGS: usize = 8;
+/// How many logs of those other tests are kept for each cluster version, even if they show nothing new.
+const SAMPLE_LOGS: usize = 1;
 
 /// The proposals of each log that an earlier release has recorded.
 fn known_logs() -> BTreeSet<Vec<String>> {
@@ -68,25 +71,28 @@ fn evaluate(log: &CapturedLog, seen: &mut BTreeSet<String>) -> (Vec<(u64, String
     (entries, needed)
 }
 
-/// Keeps every log of the scenario files and version gates. Of the other tests it keeps the first logs, and the shortest ones that show
-/// something new.
+/// Keeps every log of the scenario files, and of the tests that choose their cases. Of the other tests it keeps a sample, and
+/// the shortest logs that show something new.
 #[test]
 #[ignore = "writes this version's recording; run `make record-replay`"]
 fn record_replay() {
     let captured = std::env::var_os(CAPTURE_VARIABLE).expect("the core's tests have captured their logs");
-    let mut counts = BTreeMap::new();
-    // A scenario file has no module.
+    let logs = read_captured_logs(Path::new(&captured));
+    let mut totals = BTreeMap::<_, usize>::new();
+    for log in &logs {
+        *totals.entry((log.source.clone(), log.cluster_version)).or_default() += 1;
+    }
+
+    let mut counts = BTreeMap::<_, usize>::new();
     let is_kept_whole = |log: &CapturedLog| {
-        let Some((module, _)) = log.source.split_once("::") else {
-            return true;
-        };
-        let count = counts.entry((module.to_owned(), log.cluster_version)).or_insert(0);
+        let test = (log.source.clone(), log.cluster_version);
+        let is_scenario_file = !log.source.contains("::");
+        let is_chosen = is_scenario_file || totals[&test] <= MAX_CHOSEN_LOGS;
+        let count = counts.entry(test).or_default();
         *count += 1;
-        *count <= LOGS_PER_MODULE || module == VERSION_GATES
+        is_chosen || *count <= SAMPLE_LOGS
     };
-    let (whole, mut others): (Vec<_>, Vec<_>) = read_captured_logs(Path::new(&captured))
-        .into_iter()
-        .partition(is_kept_whole);
+    let (whole, mut others): (Vec<_>, Vec<_>) = logs.into_iter().partition(is_kept_whole);
     others.sort_by_key(|log| log.entries.len());
 
     let (mut known, mut seen) = (known_logs(), BTreeSet::new());
