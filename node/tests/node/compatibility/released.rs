@@ -6,6 +6,7 @@ mod record;
 mod version_eight;
 mod version_five;
 mod version_four;
+mod version_nine;
 mod version_seven;
 mod version_six;
 mod version_three;
@@ -216,6 +217,9 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     }
     if recording.release.cluster_version >= 8 {
         Box::pin(version_eight::finish(recording, cluster)).await;
+    }
+    if recording.release.cluster_version >= 9 {
+        version_nine::finish(cluster).await;
     }
     assert_audit_chain_valid(cluster).await;
 

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::{
     CLUSTER_ID, idempotent_write, owned, post_as, released_node, run, version_eight, version_five, version_four,
-    version_seven, version_six, version_three, version_two,
+    version_nine, version_seven, version_six, version_three, version_two,
 };
 use crate::approval::workflow::{APPS, expect_request, publish};
 use crate::harness::bodies::request_path;
@@ -271,6 +271,9 @@ async fn record_released_data() {
     }
     if release.cluster_version >= 8 {
         Box::pin(version_eight::record(&cluster, &people, out)).await;
+    }
+    if release.cluster_version >= 9 {
+        version_nine::record(&cluster).await;
     }
     if release.cluster_version >= 4 {
         let delivery = Box::pin(version_four::record(&cluster, &people)).await;
