@@ -7937,7 +7937,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.9.0
+          image: localhost/confman-operator:0.10.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -7950,7 +7950,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.9.0"
+              value: "localhost/confman-node:0.10.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -8017,7 +8017,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.9.0
+          image: localhost/confman-operator:0.10.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -8030,7 +8030,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.9.0"
+              value: "localhost/confman-node:0.10.0"
           ports:
             - name: observe
               containerPort: 8081

@@ -9,14 +9,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::publish_request::{NamespaceRef, RequestedBy, Warning};
+use crate::publishing::{PublishingOptions, with_options};
 use crate::review_rules::PullRequestStatus;
 use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::summary::StatusSummary;
-use crate::terms::{PublishingOptions, with_terms};
 use crate::validation::byte_limit;
 
-with_terms! {
+with_options! {
     config_set:
     /// The desired values of a set of keys in one config namespace.
     #[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
@@ -74,14 +74,14 @@ with_terms! {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub prune: bool,
     }
-    after_terms {
+    after_options {
         /// Metadata of the last edit of the values. Written by admission only.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub edit: Option<ConfigSetEdit>,
     }
 }
 
-with_terms! {
+with_options! {
     edit:
     /// Metadata of one edit of a `ConfigSet`, which the edit's `PublishRequest` carries along with the values.
     #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -29,8 +29,6 @@
 mod affinity;
 mod backup;
 mod cluster;
-#[doc(hidden)]
-mod compat;
 mod config_set;
 mod delegation;
 mod deploy;
@@ -42,6 +40,7 @@ mod network;
 mod operation;
 mod projection;
 mod publish_request;
+mod publishing;
 mod reader_rollout;
 mod requests;
 mod review_rules;
@@ -49,14 +48,12 @@ mod rollout;
 mod rollout_status;
 mod schema;
 mod summary;
-mod terms;
 mod tls;
 mod validation;
 mod webhook;
 mod workflow;
 mod workload_kind;
 
-pub use self::compat::root::*;
 pub use affinity::{
     Affinity, LabelRequirement, LabelSelector, NodeAffinity, NodeRequirement, NodeSelector, NodeTerm, PodAffinity,
     PodTerm, PreferredNode, PreferredPods,
@@ -84,6 +81,7 @@ pub use publish_request::{
     ConfigSetRef, DraftRef, KeyChange, NamespaceRef, PublishRequest, PublishRequestSpec, PublishRequestStatus,
     RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Undone, Violation, Warning,
 };
+pub use publishing::PublishingOptions;
 pub use reader_rollout::{PendingChange, PromoteMode, ReaderProgress, ReaderRollout, ReaderStage, UnusedKeys};
 pub use requests::{ArchiveCheck, Requests, UNARCHIVED_REQUESTS};
 pub use review_rules::{ApproverRule, PullRequestSource, PullRequestStatus};
@@ -94,7 +92,6 @@ pub use rollout_status::{
     UntestedUndo, WatchProgress, WorkloadStatus,
 };
 pub use summary::StatusSummary;
-pub use terms::PublishingOptions;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
 pub use validation::validate;
 pub use webhook::{Webhook, WebhookEvent, WebhookFormat, WebhookSecretRef};

@@ -4,7 +4,6 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::CustomResourceExt as _;
 use serde_json::{Value, json};
 
-pub use crate::compat::manifest::*;
 use crate::{ConfigNamespace, ConfigSet, ConfmanCluster, ConfmanLogin, PublishRequest};
 
 /// One generated CRD file, as committed in the Helm chart.

@@ -8,14 +8,14 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::publishing::{PublishingOptions, with_options};
 use crate::review_rules::PullRequestStatus;
 use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::summary::StatusSummary;
-use crate::terms::{PublishingOptions, with_terms};
 use crate::validation::{byte_limit, check_object_name};
 
-with_terms! {
+with_options! {
     request:
     /// The requested change. Immutable.
     #[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
@@ -127,7 +127,7 @@ with_terms! {
         #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
         pub on_behalf_of: Vec<String>,
     }
-    after_terms {
+    after_options {
         /// The requester, as the API server authenticated them. Written by admission only.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub requested_by: Option<RequestedBy>,

@@ -289,7 +289,7 @@ pub struct WorkloadStatus {
 }
 
 impl WorkloadStatus {
-    #[doc(hidden)]
+    /// The workload that this status describes.
     pub fn reference(&self) -> WorkloadRef {
         WorkloadRef {
             kind: self.kind,

@@ -3,25 +3,24 @@
 //!
 //! `run` drives a run, `injector` injects the faults, and `oracle` checks the recorded `history`.
 
-pub mod availability;
-pub mod background_fault;
+pub(crate) mod availability;
+pub(crate) mod background_fault;
 pub mod clients;
 pub mod cluster;
 pub mod fault;
-pub mod final_state;
-pub mod history;
-pub mod injector;
-pub mod monitor;
+pub(crate) mod final_state;
+pub(crate) mod history;
+pub(crate) mod injector;
+pub(crate) mod monitor;
 pub mod mutations;
-pub mod network;
-pub mod oracle;
-pub mod publishers;
-pub mod random;
-pub mod replicas;
+pub(crate) mod network;
+pub(crate) mod oracle;
+pub(crate) mod publishers;
+pub(crate) mod random;
+pub(crate) mod replicas;
 pub mod requests;
 pub mod run;
 pub mod sandbox;
-pub mod tracer;
+pub(crate) mod tracer;
 pub mod volume;
-pub mod watchers;
-pub use crate::compat::chaos::*;
+pub(crate) mod watchers;

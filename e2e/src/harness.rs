@@ -3,15 +3,14 @@
 pub mod console;
 pub mod helm;
 pub mod http;
-pub mod images;
+pub(crate) mod images;
 pub mod kubectl;
 pub mod kubernetes;
 pub mod nodes;
 pub mod people;
-pub mod processes;
 pub(crate) mod prometheus;
 pub mod release;
 pub(crate) mod watcher;
 
-pub use confman_launcher::certificates;
+pub(crate) use confman_launcher::certificates;
 pub use confman_tidy::repository_root;

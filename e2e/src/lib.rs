@@ -6,16 +6,6 @@
 //! - `harness`: the process, HTTP and Kubernetes helpers that they share.
 
 pub mod chaos;
-#[doc(hidden)]
-mod compat;
 pub mod harness;
 pub mod load;
 pub mod story;
-
-// Keeps the paths of release 0.1.0 compiling.
-#[doc(hidden)]
-pub use {
-    confman_audit_verifier as audit, confman_tidy as tidy,
-    harness::{certificates, console, helm, images, kubectl, kubernetes, nodes, processes},
-    load::large_state,
-};

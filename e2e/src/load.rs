@@ -10,22 +10,22 @@ mod clients;
 pub mod compare;
 pub mod consul;
 pub mod cpu;
-pub mod drive;
-pub mod etcd;
+pub(crate) mod drive;
+pub(crate) mod etcd;
 pub mod growth;
 pub mod http;
-pub mod http2;
+pub(crate) mod http2;
 pub mod instructions;
 pub mod large_reads;
 pub mod large_state;
 pub mod limits;
 pub mod memory;
-pub mod namespaces;
+pub(crate) mod namespaces;
 mod options;
 pub mod pages;
-pub mod plot;
+pub(crate) mod plot;
 pub mod pods;
-pub mod publish;
+pub(crate) mod publish;
 pub mod report;
 pub mod retention;
 pub mod rollouts;
@@ -36,13 +36,10 @@ mod wrapper;
 use anyhow::Context as _;
 
 use self::http::Operation;
-pub use crate::compat::load::*;
 use crate::harness::kubernetes::cache_dir;
-#[doc(hidden)]
-pub use crate::harness::people;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Workload {
+pub(crate) struct Workload {
     pub operation: Operation,
     pub keys: u64,
     pub value_bytes: usize,

@@ -35,7 +35,6 @@ use crate::harness::release::Release;
 use anyhow::Context as _;
 use serde_json::Value;
 
-pub use crate::compat::story::*;
 pub use crate::harness::kubernetes::{INSTALL_MANIFEST, NAMESPACE, SYSTEM_NAMESPACE};
 pub use day_two::reconfigure_during_reads;
 pub use govern::loosen_governance;
@@ -44,21 +43,21 @@ pub use measure::{measure_approval_to_read, median};
 pub use readme::run_quick_start;
 pub use recording::record_resources;
 pub use rollout_cases::RolloutCases;
-pub use rollout_variants::OPERATOR_KILL_STEPS;
+pub(crate) use rollout_variants::OPERATOR_KILL_STEPS;
 pub use tutorial::{run_config_map_guide_on_new_cluster, run_tutorial_on_new_cluster};
 
 const SAMPLES: &str = "e2e/src/story/samples/";
 /// Name of the `ConfmanCluster`, and of its client Service.
-pub const CLUSTER: &str = "demo";
+pub(crate) const CLUSTER: &str = "demo";
 /// Name of the `ConfigNamespace`.
-pub const CONFIG_NAMESPACE: &str = "payments";
-pub const PATH: &str = "/teams/payments";
-pub const KEY: &str = "api-version";
+pub(crate) const CONFIG_NAMESPACE: &str = "payments";
+pub(crate) const PATH: &str = "/teams/payments";
+pub(crate) const KEY: &str = "api-version";
 /// That key as the plugin names it: `NAMESPACE/KEY`.
-pub const QUALIFIED_KEY: &str = "payments/api-version";
-pub const READER_KEY_SECRET: &str = "reader-api-key";
-pub const REQUESTER: &str = "ada";
-pub const APPROVER: &str = "bob";
+pub(crate) const QUALIFIED_KEY: &str = "payments/api-version";
+pub(crate) const READER_KEY_SECRET: &str = "reader-api-key";
+pub(crate) const REQUESTER: &str = "ada";
+pub(crate) const APPROVER: &str = "bob";
 
 pub struct Step {
     pub title: &'static str,
@@ -195,7 +194,7 @@ const ROLLOUT_STATUS: &str = "kubectl -n confman-demo get confignamespace checko
 const REQUESTS: &str = "kubectl -n confman-demo get publishrequests -o yaml";
 
 /// The Kubernetes cluster must already be up.
-pub const DEMO_STEPS: &[Step] = &[
+pub(crate) const DEMO_STEPS: &[Step] = &[
     Step {
         title: "Container images are built and loaded",
         why: "No Docker daemon is needed: an image holds little more than the stripped binary and its libraries.",

@@ -6,7 +6,7 @@
 
 pub mod access;
 pub mod api_keys;
-pub mod authenticator;
+pub(crate) mod authenticator;
 pub mod budget;
 pub mod caller;
 pub mod certificates;
@@ -15,14 +15,12 @@ pub mod command;
 pub mod credential;
 pub(crate) mod fetch;
 pub mod issuers;
-pub mod jws;
+pub(crate) mod jws;
 mod kubernetes;
-pub mod last_used;
+pub(crate) mod last_used;
 pub(crate) mod notes;
-pub mod service_accounts;
+pub(crate) mod service_accounts;
 pub mod source;
 pub(crate) mod subtree;
-pub mod throttle;
+pub(crate) mod throttle;
 mod verified;
-
-pub use crate::compat::auth::*;

@@ -50,12 +50,12 @@ impl MemoryBudget {
 
     /// Bytes allowed for request bodies in flight. Writes forwarded by followers have a separate allowance of the same
     /// size.
-    pub const fn request_body_bytes(self) -> usize {
+    pub(crate) const fn request_body_bytes(self) -> usize {
         self.limit / 64
     }
 
     /// Capacity of the rendered view cache, in bytes.
-    pub const fn view_cache_bytes(self) -> usize {
+    pub(crate) const fn view_cache_bytes(self) -> usize {
         self.limit / 16
     }
 
@@ -85,13 +85,13 @@ impl MemoryBudget {
     }
 
     /// The default limit on concurrent streams and long polls. A long poll takes up to 50 KiB while it is answered.
-    pub fn max_watches(self) -> usize {
+    pub(crate) fn max_watches(self) -> usize {
         limits::WATCHES.value.min(self.limit / (64 << 10))
     }
 
     /// The store's cache sizes. Its write buffers fit the smallest budget, and larger ones would lengthen the replay
     /// after a crash.
-    pub fn store_options(self) -> confman_store::Options {
+    pub(crate) fn store_options(self) -> confman_store::Options {
         let default = confman_store::Options::default();
         confman_store::Options {
             block_cache_bytes: self.limit / 32,

@@ -4,7 +4,6 @@ use std::fmt;
 use std::io;
 use std::sync::Arc;
 
-pub use crate::compat::egress::*;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue, Uri};
 use hyper_util::client::legacy::connect::HttpConnector;
@@ -16,7 +15,7 @@ use tokio::net::TcpStream;
 use tower::ServiceExt as _;
 
 /// `User-Agent` of the node's requests; common firewall rules block requests without one.
-pub const NODE_USER_AGENT: &str = concat!("confman-node/", env!("CARGO_PKG_VERSION"));
+pub(crate) const NODE_USER_AGENT: &str = concat!("confman-node/", env!("CARGO_PKG_VERSION"));
 
 const URL_VAR: &str = "CONFMAN_EGRESS_PROXY";
 const USERNAME_VAR: &str = "CONFMAN_EGRESS_PROXY_USERNAME";
@@ -59,7 +58,7 @@ impl fmt::Debug for EgressProxy {
 
 impl EgressProxy {
     /// Reads the proxy settings from the environment. Returns `None` if no proxy is configured.
-    pub fn from_env() -> Result<Option<Self>, EgressError> {
+    pub(crate) fn from_env() -> Result<Option<Self>, EgressError> {
         Self::from_variables(|name| std::env::var(name).ok())
     }
 
@@ -95,13 +94,13 @@ impl EgressProxy {
     }
 
     /// Returns `true` if connections to `authority` (`host:port`) go through the proxy.
-    pub fn applies_to(&self, authority: &str) -> bool {
+    pub(crate) fn applies_to(&self, authority: &str) -> bool {
         self.match_destination(authority).is_some()
     }
 
     /// Returns `true` if the proxy resolves this webhook host name itself, in which case the node cannot check its
     /// addresses.
-    pub fn resolves_webhook_host(&self, name: &str) -> bool {
+    pub(crate) fn resolves_webhook_host(&self, name: &str) -> bool {
         let matches = |host: &String| {
             host.strip_prefix('*')
                 .map_or(host == name, |suffix| name.ends_with(suffix))
@@ -110,7 +109,7 @@ impl EgressProxy {
     }
 
     /// Opens an HTTP `CONNECT` tunnel to `authority` (`host:port`).
-    pub async fn open_tunnel(&self, authority: &str) -> io::Result<TcpStream> {
+    pub(crate) async fn open_tunnel(&self, authority: &str) -> io::Result<TcpStream> {
         let bypassed = || io::Error::other("the destination bypasses the proxy");
         let (target, proxy) = self.match_destination(authority).ok_or_else(bypassed)?;
         let headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(NODE_USER_AGENT))]);

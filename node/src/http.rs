@@ -8,13 +8,13 @@ mod cut_off;
 pub mod extract;
 mod first_read;
 mod gauges;
-pub mod middleware;
+pub(crate) mod middleware;
 mod namesakes;
 mod nested_keys;
 mod released_clients;
 mod request_names;
 pub mod response;
-pub mod router;
+pub(crate) mod router;
 pub mod routes;
 mod served;
 
@@ -44,7 +44,6 @@ use crate::auth::authenticator::Authenticator;
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 use crate::auth::subtree::{Subtrees, is_allowed_anywhere};
-pub use crate::compat::http::*;
 use crate::net::remote::{OverTls, RemoteAddress};
 use crate::raft::Raft;
 use crate::raft::bootstrap::Bootstrap;
@@ -63,8 +62,7 @@ use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
 use crate::validate::{Gate, Validator};
 
-/// The node's components and limits, shared by all handlers. The `#[doc(hidden)]` fields keep their released names for
-/// compatibility; use their accessor methods instead.
+/// The node's components and limits, shared by all handlers.
 pub struct App {
     pub reader: Reader,
     /// The change feed for watches and long polls.
@@ -73,35 +71,31 @@ pub struct App {
     pub bootstrap: Bootstrap,
     /// The Raft handle. Handlers use it for status and snapshots; writes go through `proposer`.
     pub raft: Raft,
-    /// The schema validator; use [`Self::validator`].
-    #[doc(hidden)]
-    pub judge: Validator,
+    /// The validator, which provides schemas and encryption keys.
+    pub validator: Validator,
     pub reporter: Reporter,
     pub membership: MembershipManager,
     pub backups: Backups,
-    /// The free space monitor of the data volume; use [`Self::disk_space`].
-    #[doc(hidden)]
-    pub room: DiskSpace,
+    /// Free space on the data volume.
+    pub disk_space: DiskSpace,
     /// The store's statistics, for metrics and the readiness probe.
     pub stats: StoreStats,
     pub authenticator: Arc<Authenticator>,
     pub rotation: RotationTracker,
     pub metrics: Metrics,
-    /// The public port's concurrency limiter; use [`Self::public_limiter`].
-    #[doc(hidden)]
-    pub public_places: Arc<ConcurrencyLimiter>,
-    /// The internal port's concurrency limiter; use [`Self::internal_limiter`].
-    #[doc(hidden)]
-    pub internal_places: Arc<ConcurrencyLimiter>,
+    /// Limits concurrent requests on the public port.
+    pub public_limiter: Arc<ConcurrencyLimiter>,
+    /// Limits concurrent requests on the internal port, separately from the public port so that clients cannot starve
+    /// the operator.
+    pub internal_limiter: Arc<ConcurrencyLimiter>,
     /// The memory budget for large request bodies, in bytes, shared fairly between principals.
     pub bodies: Shares<Principal>,
     pub views: ViewCache,
     pub(crate) reader_log: Arc<ReaderLog>,
     /// Limits concurrent listings of readers, each of which holds a copy of every node's log.
     pub(crate) reader_lists: Semaphore,
-    /// The semaphore for audit exports and verifications; use [`Self::audit_permits`].
-    #[doc(hidden)]
-    pub audit_walks: Arc<Semaphore>,
+    /// Limits concurrent audit exports and verifications.
+    pub audit_permits: Arc<Semaphore>,
     /// Limits concurrent parsing of configuration files.
     pub parses: Arc<Semaphore>,
     /// The console's sample logins; set only in dev mode.
@@ -117,32 +111,6 @@ pub struct App {
 }
 
 impl App {
-    /// The validator, which provides schemas and encryption keys.
-    pub fn validator(&self) -> &Validator {
-        &self.judge
-    }
-
-    /// Free space on the data volume.
-    pub fn disk_space(&self) -> &DiskSpace {
-        &self.room
-    }
-
-    /// Limits concurrent requests on the public port.
-    pub fn public_limiter(&self) -> &Arc<ConcurrencyLimiter> {
-        &self.public_places
-    }
-
-    /// Limits concurrent requests on the internal port, separately from the public port so that clients cannot starve
-    /// the operator.
-    pub fn internal_limiter(&self) -> &Arc<ConcurrencyLimiter> {
-        &self.internal_places
-    }
-
-    /// Limits concurrent audit exports and verifications.
-    pub fn audit_permits(&self) -> &Arc<Semaphore> {
-        &self.audit_walks
-    }
-
     /// Waits until the local state meets the request's `consistency` and `maxAge`.
     ///
     /// Only authorized callers may wait for a future log index. If `may_read` returns `false` even for the latest
@@ -235,7 +203,7 @@ impl App {
             // The plugin is not an application.
             Caller::Known(_, credential) if credential.login_token().is_some() => return None,
             Caller::Known(_, Credential::Bearer(token)) => Some(&**token),
-            Caller::Known(..) | Caller::Anonymous(_) | Caller::Anyone | Caller::Courier => None,
+            Caller::Known(..) | Caller::Anonymous(_) | Caller::Anyone | Caller::Operator => None,
         };
         let (principal, protocol) = (&ctx.authenticated().ok()?.person.principal, ctx.route.protocol());
         let is_tls = ctx.head().extensions.get::<OverTls>().is_some();
@@ -260,7 +228,7 @@ impl App {
 
     /// Returns the namespace's schemas if they deprecate any key. Errors are only logged, and never block a read.
     pub(crate) async fn deprecation_schemas(&self, namespace: &NamespacePath) -> SchemaSet {
-        let active = self.validator().active_schemas_async(namespace).await;
+        let active = self.validator.active_schemas_async(namespace).await;
         let schemas = active.map(|active| active.deprecation_schemas());
         schemas.unwrap_or_else(|error| {
             tracing::error!(%error, "it is not known which keys are deprecated");
@@ -269,7 +237,7 @@ impl App {
     }
 
     pub(crate) async fn load_schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
-        let active = self.validator().active_schemas_async(namespace).await;
+        let active = self.validator.active_schemas_async(namespace).await;
         active.map(|active| active.schema_set.clone()).map_err(|error| {
             tracing::error!(error = with_causes(&error), "the schemas of a namespace cannot be read");
             let detail = "the schemas cannot be read; the log of the node says why";
@@ -279,7 +247,7 @@ impl App {
 
     /// Returns `version` with its value decrypted, or unchanged if the value is not encrypted.
     pub(crate) fn decrypt(&self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
-        if let Some(value) = decrypt_value(self.validator().secrets(), &version)? {
+        if let Some(value) = decrypt_value(self.validator.secrets(), &version)? {
             Arc::make_mut(&mut version).value = Some(value);
         }
         Ok(version)
@@ -300,7 +268,7 @@ impl App {
         &self,
         read: impl FnOnce(&Gate<'_, '_>) -> Result<T, confman_store::ReadError> + Send + 'static,
     ) -> Result<T, Problem> {
-        let validator = self.validator().clone();
+        let validator = self.validator.clone();
         self.read_blocking(move |view| read(&Gate::new(view, &validator))).await
     }
 
@@ -320,7 +288,7 @@ impl App {
 
     /// Returns the cache key of a rendering of the effective views of `namespaces`, without cursor inputs or compression.
     pub(crate) async fn view_key(&self, inputs: Digest, namespaces: &[&NamespacePath]) -> ViewKey {
-        let validator = self.validator();
+        let validator = &self.validator;
         let mut secrecy_revision = 0;
         for namespace in namespaces {
             secrecy_revision = secrecy_revision.max(validator.secrecy_revision_async(namespace).await);

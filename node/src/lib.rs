@@ -14,8 +14,6 @@
 pub mod auth;
 pub mod budget;
 pub mod cli;
-#[doc(hidden)]
-mod compat;
 pub mod egress;
 pub mod http;
 mod merge;
@@ -25,10 +23,8 @@ mod observations;
 pub mod raft;
 mod readers;
 pub mod secrets;
-pub mod shares;
+mod shares;
 pub mod tasks;
 pub mod telemetry;
 pub mod time;
 pub mod validate;
-
-pub use crate::compat::root::*;

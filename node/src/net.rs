@@ -1,7 +1,7 @@
 //! Listeners, connections and TLS, for HTTP and gRPC alike.
 
-pub mod linger;
-pub mod proxies;
-pub mod remote;
-pub mod serve;
+pub(crate) mod linger;
+pub(crate) mod proxies;
+pub(crate) mod remote;
+pub(crate) mod serve;
 pub mod tls;

@@ -79,7 +79,7 @@ impl Node {
     }
 
     /// Waits until the storage fails or Raft stops unexpectedly, and returns the reason.
-    pub async fn wait_for_failure(&self) -> String {
+    pub(crate) async fn wait_for_failure(&self) -> String {
         // Raft closes all its channels when it stops. The metrics would wake this task for every message.
         let mut votes = self.raft.watch_vote_progress();
         let stopped = async {

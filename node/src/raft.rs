@@ -5,35 +5,34 @@
 //! modules manage the cluster: bootstrap, membership, leadership transfer, snapshots, upgrades and safety checks.
 
 pub mod bootstrap;
-pub mod call_error;
+pub(crate) mod call_error;
 pub mod channel;
 mod clock_jump;
-pub mod clock_skew;
-pub mod comparison;
-pub mod disk_space;
-pub mod forward;
+pub(crate) mod clock_skew;
+pub(crate) mod comparison;
+pub(crate) mod disk_space;
+pub(crate) mod forward;
 mod forward_handler;
-pub mod freshness;
-pub mod leader_transfer;
-pub mod leadership;
-pub mod log_integrity;
+pub(crate) mod freshness;
+pub(crate) mod leader_transfer;
+pub(crate) mod leadership;
+pub(crate) mod log_integrity;
 pub mod membership;
 pub mod network;
-pub mod peer_auth;
+pub(crate) mod peer_auth;
 pub(crate) mod peer_ips;
 pub mod peers;
 pub mod propose;
 pub(crate) mod purge;
 pub mod read;
 pub mod report;
-pub mod server;
-pub mod snapshots;
+pub(crate) mod server;
+pub(crate) mod snapshots;
 pub mod status;
 pub mod upgrade;
 pub mod wire;
 
-pub use crate::compat::raft::*;
-pub use confman_replication::settings::{RaftTiming, SettingsError, raft_config};
+pub(crate) use confman_replication::settings::{RaftTiming, SettingsError, raft_config};
 use confman_store::{StateMachine, TypeConfig};
 
 /// Generated gRPC clients and servers of the peer services.

@@ -17,13 +17,12 @@ use base64::engine::general_purpose::STANDARD;
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::schema::KeyRules;
-pub use confman_core::validation_error::SecretError;
+pub(crate) use confman_core::validation_error::SecretError;
 use confman_core::value::{ConfigValue, ValueType};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
 
-pub use self::reload::VoterKeySource;
-pub use crate::compat::secrets::*;
+pub(crate) use self::reload::VoterKeySource;
 
 /// Maximum number of keys in the file, counting the current key and those kept only for decryption.
 const MAX_KEYS: usize = 16;
@@ -31,7 +30,7 @@ const MAX_FILE_BYTES: u64 = 64 * 1024;
 
 /// An error loading the encryption key file. Messages never contain key material.
 #[derive(Debug, thiserror::Error)]
-pub enum KeysError {
+pub(crate) enum KeysError {
     #[error("the encryption keys cannot be read from {path}")]
     Read { path: String, source: std::io::Error },
     /// A line is malformed. `line` is 1-based.
@@ -111,7 +110,7 @@ impl EncryptionKeySet {
 
 impl Secrets {
     /// The name of the key used for encryption; `None` if no keys are loaded.
-    pub fn current_key_name(&self) -> Option<String> {
+    pub(crate) fn current_key_name(&self) -> Option<String> {
         self.keys.load().as_ref().map(|keys| keys.current.clone())
     }
 
@@ -121,7 +120,7 @@ impl Secrets {
     }
 
     /// The names of all loaded keys, in file order.
-    pub fn key_names(&self) -> Vec<String> {
+    pub(crate) fn key_names(&self) -> Vec<String> {
         self.keys().map(|keys| keys.names.clone()).unwrap_or_default()
     }
 
@@ -158,7 +157,7 @@ impl Secrets {
     }
 
     /// Encrypts `value` with the current key. Secret references and already encrypted values are returned unchanged.
-    pub fn encrypt(&self, key_path: KeyPath<'_>, value: ConfigValue) -> Result<ConfigValue, SecretError> {
+    pub(crate) fn encrypt(&self, key_path: KeyPath<'_>, value: ConfigValue) -> Result<ConfigValue, SecretError> {
         if value.value_type() == ValueType::SecretRef || value.is_encrypted() {
             return Ok(value);
         }
@@ -186,7 +185,7 @@ impl Secrets {
     }
 
     /// Gives `value` an HMAC digest under the current key, for values that are sensitive but not encrypted.
-    pub fn add_keyed_digest(&self, value: ConfigValue) -> Result<ConfigValue, SecretError> {
+    pub(crate) fn add_keyed_digest(&self, value: ConfigValue) -> Result<ConfigValue, SecretError> {
         if value.value_type() == ValueType::SecretRef || value.protection().is_some() {
             return Ok(value);
         }

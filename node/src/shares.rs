@@ -25,7 +25,7 @@ struct Usage<K: Ord> {
 
 /// The limit on how much of a pool one holder may own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Quota {
+pub(crate) enum Quota {
     /// At most the capacity that is currently free.
     Fair,
     /// A fixed limit.
@@ -59,7 +59,7 @@ impl<K: Ord + Clone> Shares<K> {
     }
 
     /// Like [`Self::take`], but waits until enough capacity is released.
-    pub async fn take_when_free(&self, holder: K, amount: usize) -> Share<K> {
+    pub(crate) async fn take_when_free(&self, holder: K, amount: usize) -> Share<K> {
         let queue = {
             let queues = &mut self.0.lock().queues;
             queues.retain(|_, queue| Arc::strong_count(queue) > 1);
@@ -75,12 +75,12 @@ impl<K: Ord + Clone> Shares<K> {
         }
     }
 
-    pub fn total(&self) -> usize {
+    pub(crate) fn total(&self) -> usize {
         self.0.lock().total
     }
 
     /// Takes `amount` for `holder`, or returns `None` if it is unavailable or would exceed `quota`.
-    pub fn take_within(&self, quota: Quota, holder: K, amount: usize) -> Option<Share<K>> {
+    pub(crate) fn take_within(&self, quota: Quota, holder: K, amount: usize) -> Option<Share<K>> {
         let mut usage = self.0.lock();
         let held = usage.by_holder.get(&holder).copied().unwrap_or(0);
         let limit = match quota {
@@ -100,14 +100,14 @@ impl<K: Ord + Clone> Shares<K> {
         })
     }
 
-    pub fn in_use(&self) -> usize {
+    pub(crate) fn in_use(&self) -> usize {
         let usage = self.0.lock();
         usage.total - usage.free
     }
 }
 
 impl<K: Ord> Share<K> {
-    pub fn shrink_to(&mut self, amount: usize) {
+    pub(crate) fn shrink_to(&mut self, amount: usize) {
         let released = self.amount.saturating_sub(amount);
         self.amount -= released;
         let mut usage = self.pool.0.lock();

@@ -2,7 +2,7 @@
 //! publishing, pull request checks and the change feed for watches.
 
 pub(crate) mod admin_recovery;
-pub mod backup;
+pub(crate) mod backup;
 pub(crate) mod pull_requests;
 pub mod rotation;
 pub(crate) mod schedule;

@@ -1,7 +1,7 @@
 //! The node's logging, Prometheus metrics and OpenTelemetry tracing.
 
 pub mod applies;
-pub mod logs;
+pub(crate) mod logs;
 pub mod metrics;
-pub mod spans;
-pub mod trace;
+pub(crate) mod spans;
+pub(crate) mod trace;

@@ -18,19 +18,16 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
 use confman_core::namespace::SchemaBinding;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::Command;
-use confman_core::publish_request::PublishRequest;
 use confman_core::schema::{KeyRules, Violation};
 use confman_core::value::ConfigValue;
-use confman_core::warning::Warning;
-use confman_schema::{SchemaCache, SchemaSet};
+use confman_schema::SchemaCache;
 use confman_store::{ReadError, SnapshotView, StateReader};
 use confman_validate::{CacheLimits, Host};
 pub(crate) use confman_validate::{MaskedRequest, baseline, is_withheld_from_projection};
-pub use confman_validate::{MayRead, SchemaImpact, compile_with_references, own_schema_text, projection_layout};
+pub(crate) use confman_validate::{MayRead, SchemaImpact, compile_with_references, own_schema_text, projection_layout};
 use tokio::sync::Semaphore;
 
 use crate::budget::MemoryBudget;
-pub use crate::compat::validate::*;
 use crate::secrets::{KeyPath, SecretError, Secrets};
 use crate::time::now;
 
@@ -87,7 +84,7 @@ impl Validator {
     /// Returns a copy for use on async workers. Its [`Self::prepare`] fails with `TakesLong` rather than take more than a
     /// few milliseconds.
     #[must_use]
-    pub fn inline(&self) -> Self {
+    pub(crate) fn inline(&self) -> Self {
         Self {
             shared: self.shared.inline(),
             ..self.clone()
@@ -103,7 +100,7 @@ impl Validator {
     }
 
     /// The log position of the state used for validation; zero before the first entry.
-    pub fn applied_position(&self) -> LogPosition {
+    pub(crate) fn applied_position(&self) -> LogPosition {
         applied_position(&self.state)
     }
 
@@ -112,7 +109,7 @@ impl Validator {
     }
 
     /// Rejects a command that needs a newer cluster version, because some member may not be able to decode it.
-    pub fn check_cluster_version(&self, command: &Command) -> Result<(), Rejection> {
+    pub(crate) fn check_cluster_version(&self, command: &Command) -> Result<(), Rejection> {
         let needed = command.min_cluster_version();
         let version = self.state.cluster_version();
         // Bootstrap has already checked the version that every member supports.
@@ -149,7 +146,7 @@ impl Validator {
     }
 
     /// Returns the new violations that publishing `value` as `key` would cause now.
-    pub fn preview_violations(
+    pub(crate) fn preview_violations(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -160,7 +157,7 @@ impl Validator {
     }
 
     /// Returns what would become invalid if the namespace at `path` bound `schema`.
-    pub fn schema_impact(
+    pub(crate) fn schema_impact(
         &self,
         path: &NamespacePath,
         schema: Option<&SchemaBinding>,
@@ -168,23 +165,9 @@ impl Validator {
         self.state.read(|view| self.shared.schema_impact_in(view, path, schema))
     }
 
-    pub fn schema_set(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
-        self.state.read(|view| self.shared.schema_set_in(view, namespace))
-    }
-
     /// Returns the schema violations of the namespace's effective values, or `None` if no schema applies.
-    pub fn find_violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, ValidationError> {
+    pub(crate) fn find_violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, ValidationError> {
         self.state.read(|view| self.shared.find_violations_in(view, namespace))
-    }
-
-    /// Returns the warnings about `request`, computed from the state in `view`. A request in a final state has none.
-    pub fn request_warnings(
-        &self,
-        view: &SnapshotView<'_>,
-        request: &PublishRequest,
-        may_read: MayRead<'_>,
-    ) -> Result<Vec<Warning>, ReadError> {
-        self.shared.request_warnings(view, request, may_read)
     }
 
     /// Returns whether a direct write to `namespace` could have warnings. Does no disk I/O.

@@ -52,11 +52,10 @@ use crate::runtime::guards::AdmissionGuards;
 use crate::runtime::signal::sleep_unless_stopped;
 use crate::telemetry;
 
-pub use crate::compat::in_admission::*;
 pub use certificate::ServingCertificate;
 pub use lookup::ApiServerLookup;
 pub use metrics::Metrics;
-pub use review::{AdmissionResult, AdmissionReview, Denial, UserInfo};
+pub use review::{Denial, UserInfo};
 pub use server::serve;
 pub use signer::Signer;
 pub use state::Admission;

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-pub use crate::compat::in_certificates::*;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rcgen::{
@@ -43,7 +42,7 @@ impl Authority {
     }
 
     /// Loads an existing CA. `name` must be the common name that it was created with.
-    pub fn load(name: &str, certificate_pem: String, key_pem: &str) -> Result<Self, CertificateError> {
+    pub(crate) fn load(name: &str, certificate_pem: String, key_pem: &str) -> Result<Self, CertificateError> {
         Ok(Self {
             certificate_pem,
             issuer: Issuer::new(ca_params(name)?, KeyPair::from_pem(key_pem)?),

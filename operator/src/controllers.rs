@@ -2,13 +2,13 @@
 //! rollouts. Each reconcile observes, plans without I/O, executes the plan and writes the status.
 //! `delivery` and `governance` hold logic that several controllers share.
 
-pub mod cluster;
-pub mod config_set;
+pub(crate) mod cluster;
+pub(crate) mod config_set;
 mod delivery;
 mod deploy;
-pub mod governance;
-pub mod namespace;
-pub mod request;
+pub(crate) mod governance;
+pub(crate) mod namespace;
+pub(crate) mod request;
 pub(crate) mod rollout;
 
 pub(crate) use crate::config_map::sync::refresh_projections;

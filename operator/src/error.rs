@@ -1,27 +1,26 @@
 //! The error type of reconciles, and helpers that classify and format API server errors.
 
-pub use crate::compat::in_error::*;
 use confman_api::causes;
 use confman_api::client::{BuildError, ClientError};
 
 /// A failed reconcile step. The object is retried with backoff.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("{doing}")]
+    #[error("{action}")]
     Kubernetes {
         /// The action that failed, such as "read the `StatefulSet`".
-        doing: &'static str,
+        action: &'static str,
         source: Box<kube::Error>,
     },
-    #[error("{doing}")]
+    #[error("{action}")]
     Node {
         /// The action that failed, such as "submit the request".
-        doing: &'static str,
+        action: &'static str,
         source: Box<ClientError>,
     },
-    /// No client for the cluster's nodes could be built. The variant keeps its name for compatibility.
+    /// No client for the cluster's nodes could be built.
     #[error("reach the nodes")]
-    Courier(#[from] NodeClientError),
+    NodeClient(#[from] NodeClientError),
     /// Admission temporarily cannot sign a stamp.
     #[error("{message}")]
     Unsigned { reason: &'static str, message: String },
@@ -44,18 +43,20 @@ impl Error {
     /// Returns a function for `map_err` that wraps a Kubernetes error with the `action` that failed.
     pub fn kubernetes(action: &'static str) -> impl FnOnce(kube::Error) -> Self {
         move |source| Self::Kubernetes {
-            doing: action,
+            action,
             source: Box::new(source),
         }
     }
 
     /// Whether this is a temporary failure of the API server or admission, or a conflict, rather than a problem with
     /// the object.
-    pub fn is_outage(&self) -> bool {
+    pub(crate) fn is_outage(&self) -> bool {
         match self {
-            Self::Kubernetes { doing: _, source } | Self::Courier(NodeClientError::Read(source)) => is_outage(source),
+            Self::Kubernetes { action: _, source } | Self::NodeClient(NodeClientError::Read(source)) => {
+                is_outage(source)
+            }
             Self::Unsigned { .. } | Self::RolloutMoved => true,
-            Self::Courier(NodeClientError::Missing(_) | NodeClientError::Build(_))
+            Self::NodeClient(NodeClientError::Missing(_) | NodeClientError::Build(_))
             | Self::Node { .. }
             | Self::Certificate(_)
             | Self::DamagedSecret { .. }
@@ -67,14 +68,14 @@ impl Error {
     /// Returns a function for `map_err` that wraps a node's error with the `action` that failed.
     pub fn node(action: &'static str) -> impl FnOnce(ClientError) -> Self {
         move |source| Self::Node {
-            doing: action,
+            action,
             source: Box::new(source),
         }
     }
 }
 
 /// Whether `error` is transient: a connection failure, a conflict, throttling or a server error.
-pub fn is_outage(error: &kube::Error) -> bool {
+pub(crate) fn is_outage(error: &kube::Error) -> bool {
     if let kube::Error::Api(status) = error {
         matches!(status.code, 409 | 429 | 500..)
     } else {
@@ -87,12 +88,12 @@ pub(crate) fn is_rbac_denial(message: &str) -> bool {
     message.contains("\" cannot ")
 }
 
-pub fn is_forbidden(error: &kube::Error) -> bool {
+pub(crate) fn is_forbidden(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == 403)
 }
 
 /// Formats `error` and its causes on one line, reducing an API server error to its message.
-pub fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
+pub(crate) fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
     let text = causes::with_causes(error);
     let mut causes = std::iter::successors(Some(error), |error| error.source());
     match causes.find_map(api_error_message) {

@@ -14,10 +14,8 @@
 pub mod admission;
 pub mod certificates;
 pub mod cli;
-#[doc(hidden)]
-mod compat;
 mod config_map;
-pub mod controllers;
+mod controllers;
 pub mod error;
 pub mod names;
 pub mod node_client;
@@ -28,10 +26,6 @@ pub mod runtime;
 mod secret;
 pub mod signing_api;
 pub mod stamp_keys;
-pub mod tasks;
+mod tasks;
 pub mod telemetry;
-pub mod uid_map;
-
-pub use self::compat::in_root::*;
-#[doc(hidden)]
-pub use compat::*;
+mod uid_map;

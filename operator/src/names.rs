@@ -1,6 +1,5 @@
 //! Names of a cluster's Kubernetes objects, cluster IDs, and the operator's field manager.
 
-pub use crate::compat::in_names::*;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
 
@@ -14,10 +13,10 @@ const SERVICE_ACCOUNTS_SUFFIX: &str = "-service-accounts";
 /// has a reserved suffix, and a dot, which no cluster's name has.
 pub(crate) const SHARED_CA_CONFIG_MAP: &str = "confman.io-server-ca";
 
-pub const FIELD_MANAGER: &str = confman_translate::config_map::standing::FIELD_MANAGER;
+pub(crate) const FIELD_MANAGER: &str = confman_translate::config_map::standing::FIELD_MANAGER;
 
 /// Whether `name` could be that of a cluster's own `ConfigMap`, whether or not that cluster exists.
-pub fn is_reserved_config_map_name(name: &str) -> bool {
+pub(crate) fn is_reserved_config_map_name(name: &str) -> bool {
     name.ends_with(SERVER_CA_SUFFIX) || name.ends_with(SERVICE_ACCOUNTS_SUFFIX)
 }
 
@@ -61,7 +60,7 @@ pub(super) fn next_cluster_id(id: &str, uid: &str) -> String {
 
 /// Identifies a cluster, and derives the names of its Kubernetes objects.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ClusterNames {
+pub(crate) struct ClusterNames {
     pub namespace: String,
     /// Name of the `ConfmanCluster`, shared by its client Service, `StatefulSet`, `ServiceAccount` and
     /// `PodDisruptionBudget`.
@@ -69,7 +68,7 @@ pub struct ClusterNames {
 }
 
 impl ClusterNames {
-    pub fn for_cluster(cluster: &ConfmanCluster) -> Self {
+    pub(crate) fn for_cluster(cluster: &ConfmanCluster) -> Self {
         Self {
             namespace: cluster.namespace().unwrap_or_default(),
             cluster: cluster.name_any(),
@@ -77,7 +76,7 @@ impl ClusterNames {
     }
 
     /// Resolves the `clusterRef` of `object`, whether or not that cluster exists.
-    pub fn referred_to_by(object: &ConfigNamespace) -> Self {
+    pub(crate) fn referred_to_by(object: &ConfigNamespace) -> Self {
         let reference = &object.spec.cluster_ref;
         Self {
             namespace: reference.namespace.clone().or(object.namespace()).unwrap_or_default(),
@@ -86,20 +85,20 @@ impl ClusterNames {
     }
 
     /// The headless Service that gives each pod its DNS name.
-    pub fn peers_service(&self) -> String {
+    pub(crate) fn peers_service(&self) -> String {
         format!("{}-peers", self.cluster)
     }
 
-    pub fn pod(&self, ordinal: usize) -> String {
+    pub(crate) fn pod(&self, ordinal: usize) -> String {
         format!("{}-{ordinal}", self.cluster)
     }
 
-    pub fn claim(&self, ordinal: usize) -> String {
+    pub(crate) fn claim(&self, ordinal: usize) -> String {
         format!("data-{}-{ordinal}", self.cluster)
     }
 
     /// The label selector for the cluster's pods and claims.
-    pub fn pod_label_selector(&self) -> String {
+    pub(crate) fn pod_label_selector(&self) -> String {
         format!(
             "app.kubernetes.io/name=confman,app.kubernetes.io/instance={}",
             self.cluster
@@ -107,32 +106,32 @@ impl ClusterNames {
     }
 
     /// The DNS name of the node `ordinal`.
-    pub fn host(&self, ordinal: usize) -> String {
+    pub(crate) fn host(&self, ordinal: usize) -> String {
         format!("{}.{}.{}.svc", self.pod(ordinal), self.peers_service(), self.namespace)
     }
 
     /// The Secret with the CA and its key. It outlives the `ConfmanCluster`.
-    pub fn ca_secret(&self) -> String {
+    pub(crate) fn ca_secret(&self) -> String {
         format!("{}-ca", self.cluster)
     }
 
     /// The Secret with the operator's client certificate. It outlives the `ConfmanCluster`.
-    pub fn operator_client_secret(&self) -> String {
+    pub(crate) fn operator_client_secret(&self) -> String {
         format!("{}-courier", self.cluster)
     }
 
     /// The Secret with the nodes' certificates and keys.
-    pub fn nodes_secret(&self) -> String {
+    pub(crate) fn nodes_secret(&self) -> String {
         format!("{}-nodes", self.cluster)
     }
 
     /// The cert-manager `Certificate` for the HTTP port, and the Secret that it fills.
-    pub fn http_secret(&self) -> String {
+    pub(crate) fn http_secret(&self) -> String {
         format!("{}-http", self.cluster)
     }
 
     /// The `ConfigMap` that publishes the CA of the serving certificate to clients.
-    pub fn server_ca_config_map(&self) -> String {
+    pub(crate) fn server_ca_config_map(&self) -> String {
         format!("{}{SERVER_CA_SUFFIX}", self.cluster)
     }
 
@@ -148,21 +147,21 @@ impl ClusterNames {
     }
 
     /// The `ConfigMap` with the issuer and keys of `ServiceAccount` tokens.
-    pub fn token_issuer_config_map(&self) -> String {
+    pub(crate) fn token_issuer_config_map(&self) -> String {
         format!("{}{SERVICE_ACCOUNTS_SUFFIX}", self.cluster)
     }
 
     /// The Secret with the API keys, unless the spec names another.
-    pub fn api_keys_secret(&self) -> String {
+    pub(crate) fn api_keys_secret(&self) -> String {
         format!("{}-api-keys", self.cluster)
     }
 
     /// The Secret with the webhook credentials of all config namespaces.
-    pub fn webhooks_secret(&self) -> String {
+    pub(crate) fn webhooks_secret(&self) -> String {
         format!("{}-webhooks", self.cluster)
     }
 
-    pub fn bootstrap_secret(&self) -> String {
+    pub(crate) fn bootstrap_secret(&self) -> String {
         format!("{}-bootstrap", self.cluster)
     }
 }

@@ -2,5 +2,4 @@
 
 pub mod clients;
 pub mod command_result;
-pub mod result_cache;
-pub use crate::compat::in_node_client::*;
+pub(crate) mod result_cache;

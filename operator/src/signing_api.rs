@@ -4,7 +4,7 @@ use confman_api::base64_bytes;
 use confman_api::stamp::{Signed, StampKeyStatement};
 use serde::{Deserialize, Serialize};
 
-pub const PATH: &str = "/sign";
+pub(crate) const PATH: &str = "/sign";
 
 /// Identifies a stored stamp. The statement is not included: admission reads it from the API server.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,7 +1,6 @@
 //! Reads the public stamp keys that admission publishes in a `ConfigMap`, and works out which keys a cluster must
 //! register or retire. The private keys are in a Secret of the same name that only admission reads.
 
-pub use crate::compat::in_stamp_keys::*;
 use confman_api::ids::ClusterId;
 use confman_api::internal::StampKey;
 use confman_api::stamp::{KeyRetirementStatement, Signed, StampKeyStatement};
@@ -12,13 +11,13 @@ use serde::de::DeserializeOwned;
 /// Name of both the Secret with the private stamp keys and the `ConfigMap` with the public ones.
 pub const NAME: &str = "confman-stamp-keys";
 /// `ConfigMap` entry with a JSON list of public keys, starting with the current signing key.
-pub const PUBLIC_ENTRY: &str = "keys.json";
+pub(crate) const PUBLIC_ENTRY: &str = "keys.json";
 /// `ConfigMap` entry with a JSON list of vouchers. A voucher is a new public key signed by its predecessor, for one
 /// cluster.
-pub const VOUCHERS_ENTRY: &str = "vouchers.json";
+pub(crate) const VOUCHERS_ENTRY: &str = "vouchers.json";
 /// `ConfigMap` entry with a JSON list of statements that retire earlier keys, signed by the current key for each
 /// cluster.
-pub const RETIREMENTS_ENTRY: &str = "retirements.json";
+pub(crate) const RETIREMENTS_ENTRY: &str = "retirements.json";
 
 #[derive(Debug, thiserror::Error)]
 pub enum StampKeysError {

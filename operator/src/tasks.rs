@@ -2,10 +2,10 @@
 
 mod abandoned_copies;
 mod archive_check;
-pub mod expiry;
+pub(crate) mod expiry;
 mod finished_requests;
-pub mod follow;
+pub(crate) mod follow;
 mod guards;
 mod port_forward;
 mod request_list;
-pub mod sweep;
+pub(crate) mod sweep;

@@ -2,4 +2,4 @@
 
 pub mod logs;
 pub mod metrics;
-pub mod server;
+pub(crate) mod server;

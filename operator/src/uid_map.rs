@@ -7,7 +7,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 /// A thread-safe map from an object's UID to its in-memory state. Clones share the entries.
-pub struct UidMap<T>(Arc<Mutex<HashMap<String, T>>>);
+pub(crate) struct UidMap<T>(Arc<Mutex<HashMap<String, T>>>);
 
 impl<T> Clone for UidMap<T> {
     fn clone(&self) -> Self {
@@ -22,21 +22,21 @@ impl<T> Default for UidMap<T> {
 }
 
 impl<T> UidMap<T> {
-    pub fn with_entries<R>(&self, action: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
+    pub(crate) fn with_entries<R>(&self, action: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
         action(&mut self.0.lock())
     }
 
-    pub fn get_with<R>(&self, uid: &str, read: impl FnOnce(&T) -> R) -> Option<R> {
+    pub(crate) fn get_with<R>(&self, uid: &str, read: impl FnOnce(&T) -> R) -> Option<R> {
         self.with_entries(|all| all.get(uid).map(read))
     }
 
     /// Sets the entry of `uid`, and returns the previous one.
-    pub fn set(&self, uid: &str, value: T) -> Option<T> {
+    pub(crate) fn set(&self, uid: &str, value: T) -> Option<T> {
         self.with_entries(|all| all.insert(uid.to_owned(), value))
     }
 
     /// Runs `change` on the entry of `uid`, inserting the default value first if there is none.
-    pub fn update<R>(&self, uid: &str, change: impl FnOnce(&mut T) -> R) -> R
+    pub(crate) fn update<R>(&self, uid: &str, change: impl FnOnce(&mut T) -> R) -> R
     where
         T: Default,
     {
@@ -45,7 +45,7 @@ impl<T> UidMap<T> {
 }
 
 /// Removes the entries of deleted objects from a `UidMap`, whatever its value type.
-pub trait Forget {
+pub(crate) trait Forget {
     fn forget(&self, uid: &str);
 
     /// Removes every entry whose UID is not in `live_uids`.

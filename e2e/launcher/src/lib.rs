@@ -3,8 +3,6 @@
 #![expect(clippy::missing_panics_doc, reason = "test support fails the test by panicking")]
 
 pub mod certificates;
-#[doc(hidden)]
-mod compat;
 pub mod node;
 pub mod ports;
 pub mod processes;

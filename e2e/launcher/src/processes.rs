@@ -144,7 +144,7 @@ pub struct MemoryUsage {
 }
 
 impl MemoryUsage {
-    pub fn for_pid(pid: u32) -> Self {
+    pub(crate) fn for_pid(pid: u32) -> Self {
         let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
         let field = |name: &str| {
             let line = status.lines().find_map(|line| line.strip_prefix(name));

@@ -6,15 +6,14 @@ use std::time::Duration;
 
 use super::fault::FaultKind;
 use super::history::{Action, Operation, Outcome};
-pub use crate::compat::chaos_availability::*;
 
 /// A fault's kind, start and end. The end includes the time until the cluster accepted writes again, if the fault
 /// waited for that.
-pub type FaultSpan = (FaultKind, Duration, Duration);
+pub(crate) type FaultSpan = (FaultKind, Duration, Duration);
 
 /// Renders, per fault kind, the longest time without an acknowledged write (median, p99, maximum) and the number of
 /// failed reads.
-pub fn render(operations: &[Operation], spans: &[FaultSpan]) -> String {
+pub(crate) fn render(operations: &[Operation], spans: &[FaultSpan]) -> String {
     let mut acknowledged: Vec<_> = operations
         .iter()
         .filter(|operation| matches!(operation.outcome, Outcome::Written { .. }))

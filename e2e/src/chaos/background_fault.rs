@@ -8,7 +8,6 @@ use super::fault::{FaultKind, FaultTally};
 use super::network::Network;
 use super::random::Random;
 use super::tracer::Tracer;
-pub use crate::compat::chaos_background_fault::*;
 
 /// Clock offsets range from the minimum to the maximum; the unset offset simulates a machine whose clock was never set.
 pub(super) const MIN_CLOCK_STEP_SECS: i64 = 60;
@@ -59,7 +58,7 @@ impl BackgroundFault {
 
 /// A slow disk ends on drop; links and clocks are reset after every fault.
 #[derive(Debug)]
-pub struct ActiveBackgroundFault {
+pub(crate) struct ActiveBackgroundFault {
     fault: BackgroundFault,
     node: usize,
     _tracer: Option<Tracer>,
@@ -68,7 +67,7 @@ pub struct ActiveBackgroundFault {
 impl ActiveBackgroundFault {
     /// With a probability of 50%, starts a background fault on a random node. Picks among the run's fault kinds that
     /// are compatible with `kind`.
-    pub fn maybe_start(
+    pub(crate) fn maybe_start(
         kind: FaultKind,
         tally: &FaultTally,
         cluster: &mut Cluster,

@@ -26,7 +26,7 @@ const MAX_RETRIES: usize = 30;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 const MAX_DELAY_MS: u64 = 30;
 
-pub struct Clients {
+pub(crate) struct Clients {
     stop: Arc<AtomicBool>,
     tasks: JoinSet<()>,
 }
@@ -44,7 +44,7 @@ struct Client {
 }
 
 impl Clients {
-    pub fn start(cluster: &Cluster, count: usize, recorder: &Recorder, random: &Random) -> Self {
+    pub(crate) fn start(cluster: &Cluster, count: usize, recorder: &Recorder, random: &Random) -> Self {
         let (stop, sequence) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
         let mut tasks = JoinSet::new();
         for number in 0..count {
@@ -65,7 +65,7 @@ impl Clients {
     }
 
     /// Stops the clients after their current operation.
-    pub async fn stop(mut self) -> anyhow::Result<()> {
+    pub(crate) async fn stop(mut self) -> anyhow::Result<()> {
         self.stop.store(true, Ordering::Relaxed);
         while let Some(result) = self.tasks.join_next().await {
             result.context("a client failed")?;

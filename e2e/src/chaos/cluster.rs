@@ -13,13 +13,12 @@ use confman_launcher::wait::poll;
 
 use super::network::{Network, node_ip};
 use super::volume::Volume;
-pub use crate::compat::chaos_cluster::*;
 use crate::harness::nodes::{ClusterFixture, bootstrap, check_ready};
 use crate::harness::people::TokenIssuer;
-use crate::harness::processes::{Process, workspace_binary};
+use confman_launcher::processes::{Process, workspace_binary};
 
 /// Timeout for any expected condition; long enough for a slow, busy machine.
-pub const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Frequent snapshots and a short retained log, so that nodes that were down must catch up from a snapshot.
 const SNAPSHOT_ENV: [(&str, &str); 2] = [
@@ -35,7 +34,7 @@ const FAKETIME_ENV: [(&str, &str); 3] = [
 ];
 
 /// Per node, the number of starts plus stops; odd while the node is running.
-pub type StartCounters = Arc<Vec<AtomicU32>>;
+pub(crate) type StartCounters = Arc<Vec<AtomicU32>>;
 
 pub struct Cluster {
     fixture: ClusterFixture,
@@ -60,7 +59,7 @@ struct Node {
 
 impl Cluster {
     /// Starts `count` nodes with their files in `dir` and their logs in `logs`, and waits until all are ready.
-    pub async fn launch(count: usize, dir: &Path, logs: &Path) -> anyhow::Result<Self> {
+    pub(crate) async fn launch(count: usize, dir: &Path, logs: &Path) -> anyhow::Result<Self> {
         let fixture = ClusterFixture::create(dir)?;
         let network = Network::create(count)?;
         let node_addresses = |node| Addresses::new(node_ip(node), DEFAULT_PORTS);
@@ -97,7 +96,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    pub fn node_indices(&self) -> std::ops::Range<usize> {
+    pub(crate) fn node_indices(&self) -> std::ops::Range<usize> {
         0..self.nodes.len()
     }
 
@@ -106,28 +105,28 @@ impl Cluster {
         &self.fixture.api_key
     }
 
-    pub fn token_issuer(&self) -> &TokenIssuer {
+    pub(crate) fn token_issuer(&self) -> &TokenIssuer {
         &self.token_issuer
     }
 
-    pub fn http_addresses(&self) -> Vec<String> {
+    pub(crate) fn http_addresses(&self) -> Vec<String> {
         self.nodes.iter().map(|node| node.addresses.http.clone()).collect()
     }
 
     /// Distinguishes one incarnation of a node from the next.
-    pub fn starts(&self) -> StartCounters {
+    pub(crate) fn starts(&self) -> StartCounters {
         Arc::clone(&self.starts)
     }
 
-    pub fn operator_clients(&self) -> Vec<OperatorClient> {
+    pub(crate) fn operator_clients(&self) -> Vec<OperatorClient> {
         self.nodes.iter().map(|node| node.client.clone()).collect()
     }
 
-    pub fn logs(&self) -> &Path {
+    pub(crate) fn logs(&self) -> &Path {
         &self.logs
     }
 
-    pub fn volume(&self, node: usize) -> &Volume {
+    pub(crate) fn volume(&self, node: usize) -> &Volume {
         &self.nodes[node].volume
     }
 
@@ -135,7 +134,7 @@ impl Cluster {
         self.nodes[node].process.as_mut().context("the node does not run")
     }
 
-    pub fn start_node(&mut self, node: usize) -> anyhow::Result<()> {
+    pub(crate) fn start_node(&mut self, node: usize) -> anyhow::Result<()> {
         let tls = self.dir.join(format!("tls-{node}"));
         let Node { addresses, volume, .. } = &self.nodes[node];
         let (data, ip) = (volume.data_dir(), node_ip(node));
@@ -152,7 +151,7 @@ impl Cluster {
     }
 
     /// Offsets the clock of `node` by `seconds`; takes effect within a second.
-    pub fn set_clock(&self, node: usize, seconds: i64) -> anyhow::Result<()> {
+    pub(crate) fn set_clock(&self, node: usize, seconds: i64) -> anyhow::Result<()> {
         let (file, temp_file) = (self.clock_file(node), self.dir.join("clock"));
         std::fs::write(&temp_file, format!("{seconds:+}\n")).context("write how far a clock is off")?;
         std::fs::rename(temp_file, file).context("set a clock")
@@ -162,7 +161,7 @@ impl Cluster {
         self.dir.join(format!("clock-{node}"))
     }
 
-    pub fn kill(&mut self, node: usize) {
+    pub(crate) fn kill(&mut self, node: usize) {
         if let Some(process) = self.nodes[node].process.take() {
             drop(process);
             self.starts[node].fetch_add(1, Ordering::SeqCst);
@@ -170,7 +169,7 @@ impl Cluster {
     }
 
     /// Stops all nodes with SIGTERM and waits for them to exit, so that they flush their in-memory state.
-    pub fn stop(&mut self) -> anyhow::Result<()> {
+    pub(crate) fn stop(&mut self) -> anyhow::Result<()> {
         for node in self.node_indices() {
             self.process(node)?.signal("TERM")?;
         }
@@ -191,7 +190,7 @@ impl Cluster {
     }
 
     /// Waits for a leader, and returns the one with the highest term together with that term.
-    pub async fn leader(&self) -> anyhow::Result<(usize, u64)> {
+    pub(crate) async fn leader(&self) -> anyhow::Result<(usize, u64)> {
         eventually("a node leads", async || {
             let mut leaders = Vec::new();
             for node in self.node_indices().filter(|node| self.nodes[*node].process.is_some()) {
@@ -207,7 +206,7 @@ impl Cluster {
         .await
     }
 
-    pub async fn wait_ready(&mut self) -> anyhow::Result<()> {
+    pub(crate) async fn wait_ready(&mut self) -> anyhow::Result<()> {
         for node in self.node_indices() {
             let http = self.nodes[node].addresses.http.clone();
             let process = self.process(node)?;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-pub use crate::compat::chaos_fault::*;
 use clap::ValueEnum;
 
 /// A kind of fault.
@@ -54,36 +53,36 @@ pub enum FaultKind {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct FaultCount {
+pub(crate) struct FaultCount {
     pub done: usize,
     /// Number of injections with an observable effect.
     pub effective: usize,
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct FaultTally(BTreeMap<FaultKind, FaultCount>);
+pub(crate) struct FaultTally(BTreeMap<FaultKind, FaultCount>);
 
 impl FaultTally {
-    pub fn new(kinds: &[FaultKind]) -> Self {
+    pub(crate) fn new(kinds: &[FaultKind]) -> Self {
         Self(kinds.iter().map(|kind| (*kind, FaultCount::default())).collect())
     }
 
-    pub fn record(&mut self, kind: FaultKind, is_effective: bool) {
+    pub(crate) fn record(&mut self, kind: FaultKind, is_effective: bool) {
         let count = self.0.entry(kind).or_default();
         count.done += 1;
         count.effective += usize::from(is_effective);
     }
 
-    pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
+    pub(crate) fn kinds(&self) -> impl Iterator<Item = FaultKind> {
         self.0.keys().copied()
     }
 
-    pub fn total_injections(&self) -> usize {
+    pub(crate) fn total_injections(&self) -> usize {
         self.0.values().map(|count| count.done).sum()
     }
 
     /// The kinds that never had an effect, so the run proves nothing about them.
-    pub fn ineffective_kinds(&self) -> Vec<FaultKind> {
+    pub(crate) fn ineffective_kinds(&self) -> Vec<FaultKind> {
         let ineffective = self.0.iter().filter(|(_, count)| count.effective == 0);
         ineffective.map(|(kind, _)| *kind).collect()
     }

@@ -18,7 +18,7 @@ type Digests = BTreeMap<(String, u64), (u64, Option<String>)>;
 
 /// Reads the final state linearizably from one node and checks it. `published` holds the IDs of the requests that were
 /// reported as published.
-pub async fn read(
+pub(crate) async fn read(
     address: &str,
     api_key: &str,
     published: &BTreeSet<String>,

@@ -1,6 +1,5 @@
 //! The history of a run: each client operation with its outcome and its start and end times.
 
-pub use crate::compat::chaos_history::*;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -40,7 +39,7 @@ pub enum Outcome {
 }
 
 #[derive(Clone, Debug)]
-pub struct Operation {
+pub(crate) struct Operation {
     pub client: usize,
     /// Index of the target node, and its start counter, which identifies the node's incarnation.
     pub node: (usize, u32),
@@ -56,13 +55,13 @@ pub struct Operation {
 }
 
 impl Action {
-    pub fn is_write(&self) -> bool {
+    pub(crate) fn is_write(&self) -> bool {
         matches!(self, Self::Put(..) | Self::Delete(_))
     }
 }
 
 impl Operation {
-    pub fn value(&self) -> Option<&str> {
+    pub(crate) fn value(&self) -> Option<&str> {
         match &self.action {
             Action::Put(value, _) => Some(value),
             Action::Delete(_) | Action::Read | Action::ReadStale => None,
@@ -70,19 +69,19 @@ impl Operation {
     }
 
     /// Whether this operation completed before `other` was invoked.
-    pub fn is_before(&self, other: &Self) -> bool {
+    pub(crate) fn is_before(&self, other: &Self) -> bool {
         self.completed < other.invoked
     }
 
-    pub fn latency(&self) -> Duration {
+    pub(crate) fn latency(&self) -> Duration {
         self.completed.saturating_sub(self.invoked)
     }
 
-    pub fn is_unknown(&self) -> bool {
+    pub(crate) fn is_unknown(&self) -> bool {
         matches!(self.outcome, Outcome::Unknown(_))
     }
 
-    pub fn overlaps(&self, (from, to): (Duration, Duration)) -> bool {
+    pub(crate) fn overlaps(&self, (from, to): (Duration, Duration)) -> bool {
         self.invoked <= to && self.completed >= from
     }
 }
@@ -106,32 +105,32 @@ impl fmt::Display for Operation {
 
 /// Records operations; clones share one history.
 #[derive(Clone, Debug)]
-pub struct Recorder {
+pub(crate) struct Recorder {
     started: Instant,
     operations: Arc<Mutex<Vec<Operation>>>,
 }
 
 impl Recorder {
-    pub fn start() -> Self {
+    pub(crate) fn start() -> Self {
         Self {
             started: Instant::now(),
             operations: Arc::default(),
         }
     }
 
-    pub fn now(&self) -> Duration {
+    pub(crate) fn now(&self) -> Duration {
         self.started.elapsed()
     }
 
-    pub fn add(&self, operation: Operation) {
+    pub(crate) fn add(&self, operation: Operation) {
         self.lock().push(operation);
     }
 
-    pub fn operations(&self) -> Vec<Operation> {
+    pub(crate) fn operations(&self) -> Vec<Operation> {
         self.lock().clone()
     }
 
-    pub fn count(&self, predicate: impl Fn(&Operation) -> bool) -> usize {
+    pub(crate) fn count(&self, predicate: impl Fn(&Operation) -> bool) -> usize {
         self.lock().iter().filter(|operation| predicate(operation)).count()
     }
 
@@ -141,7 +140,7 @@ impl Recorder {
 }
 
 /// Groups operations by key, each group sorted by invocation time.
-pub fn group_by_key(operations: &[Operation]) -> BTreeMap<&str, Vec<&Operation>> {
+pub(crate) fn group_by_key(operations: &[Operation]) -> BTreeMap<&str, Vec<&Operation>> {
     let mut keys: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     for operation in operations {
         keys.entry(&operation.key).or_default().push(operation);

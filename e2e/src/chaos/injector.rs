@@ -15,7 +15,6 @@ use super::oracle::{Violation, ViolationKind};
 use super::random::Random;
 use super::requests;
 use super::tracer::Tracer;
-pub use crate::compat::chaos_injector::*;
 
 const EFFECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// A slower response counts as delayed by the fault.
@@ -24,7 +23,7 @@ const SLOW_RESPONSE_THRESHOLD: Duration = Duration::from_millis(700);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Injects faults into a cluster; the "nemesis" in Jepsen's terms.
-pub struct FaultInjector<'c> {
+pub(crate) struct FaultInjector<'c> {
     pub cluster: &'c mut Cluster,
     /// The clients' history, in which the effects of faults show up.
     pub recorder: Recorder,
@@ -52,7 +51,7 @@ enum Evidence {
 
 impl FaultInjector<'_> {
     /// Injects one fault, then lets the cluster recover fully or partly.
-    pub async fn inject_and_recover(&mut self, kind: FaultKind) -> anyhow::Result<()> {
+    pub(crate) async fn inject_and_recover(&mut self, kind: FaultKind) -> anyhow::Result<()> {
         let started = Instant::now();
         let background_fault = if self.in_pairs {
             ActiveBackgroundFault::maybe_start(kind, &self.tally, self.cluster, &mut self.random)?
@@ -387,7 +386,7 @@ impl FaultInjector<'_> {
             .try_for_each(|node| self.cluster.set_clock(node, 0))
     }
 
-    pub async fn heal(&mut self) -> anyhow::Result<()> {
+    pub(crate) async fn heal(&mut self) -> anyhow::Result<()> {
         self.clear_faults()?;
         self.cluster.wait_ready().await
     }

@@ -16,13 +16,13 @@ use super::cluster::Cluster;
 const POLL_INTERVAL: Duration = Duration::from_millis(150);
 
 /// Polls the nodes until it is dropped.
-pub struct Monitor {
+pub(crate) struct Monitor {
     terms: Arc<Mutex<BTreeSet<u64>>>,
     _tasks: JoinSet<()>,
 }
 
 impl Monitor {
-    pub fn start(cluster: &Cluster) -> Self {
+    pub(crate) fn start(cluster: &Cluster) -> Self {
         let terms: Arc<Mutex<BTreeSet<u64>>> = Arc::default();
         let mut tasks = JoinSet::new();
         for client in cluster.operator_clients() {
@@ -32,13 +32,13 @@ impl Monitor {
     }
 
     /// The highest term in which a leader was observed, or 0.
-    pub fn term(&self) -> u64 {
+    pub(crate) fn term(&self) -> u64 {
         let terms = self.terms.lock().unwrap_or_else(PoisonError::into_inner);
         terms.last().copied().unwrap_or(0)
     }
 
     /// How many terms had a leader.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.terms.lock().unwrap_or_else(PoisonError::into_inner).len()
     }
 }

@@ -9,7 +9,6 @@ use tokio::process::Command;
 use super::fault::FaultKind;
 use super::oracle::ViolationKind;
 use super::run::{Plan, run};
-pub use crate::compat::chaos_mutations::*;
 
 /// A patch of `e2e/mutations`, and the violation that it causes.
 struct Mutation {

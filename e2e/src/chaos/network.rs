@@ -6,7 +6,6 @@ use std::process::Command;
 use anyhow::Context as _;
 
 use super::sandbox::{run, run_command};
-pub use crate::compat::chaos_network::*;
 
 /// The bridge's address, which the clients use.
 const BRIDGE_ADDRESS: &str = "10.77.0.254/24";
@@ -25,7 +24,7 @@ pub enum PartitionMode {
 
 impl Network {
     /// Must be called inside the sandbox.
-    pub fn create(nodes: usize) -> anyhow::Result<Self> {
+    pub(crate) fn create(nodes: usize) -> anyhow::Result<Self> {
         // Namespace names are files in `/run/netns`; a private tmpfs avoids collisions with other sandboxes.
         std::fs::create_dir_all("/run/netns").context("create /run/netns")?;
         run("mount", ["-t", "tmpfs", "tmpfs", "/run/netns"])?;
@@ -48,7 +47,7 @@ impl Network {
     }
 
     /// Runs `command` in the network namespace of `node`.
-    pub fn wrap_command(node: usize, command: &Command) -> Command {
+    pub(crate) fn wrap_command(node: usize, command: &Command) -> Command {
         // `nsenter` execs the command, so the PID stays the same. Unlike `ip netns exec`, it copies no mounts.
         let mut nsenter = Command::new("nsenter");
         nsenter
@@ -78,7 +77,7 @@ impl Network {
     }
 
     /// Number of packets blocked since the last `heal`.
-    pub fn lost_packets(&self) -> anyhow::Result<u64> {
+    pub(crate) fn lost_packets(&self) -> anyhow::Result<u64> {
         let mut packets = 0;
         for node in 0..self.nodes {
             let rules = run_in(node, "nft", &["list", "ruleset"])?;
@@ -93,14 +92,14 @@ impl Network {
     }
 
     /// Limits the outbound traffic of `node` to 256 kbit/s.
-    pub fn slow_down(node: usize) -> anyhow::Result<()> {
+    pub(crate) fn slow_down(node: usize) -> anyhow::Result<()> {
         let replace = ["qdisc", "replace", "dev", "eth0"];
         let discipline = ["root", "tbf", "rate", "256kbit", "burst", "4kb", "latency", "400ms"];
         run_in(node, "tc", &[&replace[..], &discipline[..]].concat()).map(drop)
     }
 
     /// Number of packets that the rate limit of `node` has delayed.
-    pub fn delayed_packets(node: usize) -> anyhow::Result<u64> {
+    pub(crate) fn delayed_packets(node: usize) -> anyhow::Result<u64> {
         let stats = run_in(node, "tc", &["-s", "qdisc", "show", "dev", "eth0"])?;
         let mut words = stats.split_whitespace();
         let overlimits = words.find(|word| *word == "overlimits").and_then(|_| words.next());
@@ -108,7 +107,7 @@ impl Network {
     }
 
     /// Removes all partitions and rate limits.
-    pub fn heal(&self) -> anyhow::Result<()> {
+    pub(crate) fn heal(&self) -> anyhow::Result<()> {
         for node in 0..self.nodes {
             run_in(node, "nft", &["flush", "ruleset"])?;
             // Fails harmlessly if the node has no rate limit.
@@ -123,7 +122,7 @@ fn run_in(node: usize, program: &str, arguments: &[&str]) -> anyhow::Result<Stri
     run_command(&mut Network::wrap_command(node, Command::new(program).args(arguments)))
 }
 
-pub fn node_ip(node: usize) -> String {
+pub(crate) fn node_ip(node: usize) -> String {
     format!("10.77.0.{}", node + 1)
 }
 
@@ -132,7 +131,7 @@ fn namespace(node: usize) -> String {
 }
 
 /// Returns the `(from, to)` pairs between two groups of nodes, in both directions.
-pub fn links_between(one: &[usize], other: &[usize]) -> Vec<(usize, usize)> {
+pub(crate) fn links_between(one: &[usize], other: &[usize]) -> Vec<(usize, usize)> {
     let pairs = one.iter().flat_map(|a| other.iter().map(|b| (*a, *b)));
     pairs.flat_map(|(a, b)| [(a, b), (b, a)]).collect()
 }

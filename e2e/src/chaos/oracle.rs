@@ -11,11 +11,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::history::{Operation, group_by_key};
-pub use crate::compat::chaos_oracle::*;
 
 /// The guarantee that was violated. `node/sim/src/invariants` checks most of them too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ViolationKind {
+pub(crate) enum ViolationKind {
     /// An acknowledged write is missing.
     LostWrite,
     /// The versions of a key are not 1, 2, 3 … in log order.
@@ -55,13 +54,13 @@ pub enum ViolationKind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
+pub(crate) struct Violation {
     pub broken: ViolationKind,
     pub evidence: String,
 }
 
 impl Violation {
-    pub fn new(broken: ViolationKind, evidence: impl Into<String>) -> Self {
+    pub(crate) fn new(broken: ViolationKind, evidence: impl Into<String>) -> Self {
         let evidence = evidence.into();
         Self { broken, evidence }
     }
@@ -74,7 +73,7 @@ impl fmt::Display for Violation {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoredVersion {
+pub(crate) struct StoredVersion {
     pub version: u64,
     /// The log index that created this version.
     pub index: u64,
@@ -83,10 +82,10 @@ pub struct StoredVersion {
 }
 
 /// The cluster's final state: the versions of each key, oldest first.
-pub type FinalState = BTreeMap<String, Vec<StoredVersion>>;
+pub(crate) type FinalState = BTreeMap<String, Vec<StoredVersion>>;
 
 #[derive(Clone, Debug, Default)]
-pub struct CheckResult {
+pub(crate) struct CheckResult {
     pub violations: Vec<Violation>,
     /// Number of keys whose history was shown to be linearizable.
     pub ordered: usize,
@@ -94,7 +93,7 @@ pub struct CheckResult {
     pub undecided: usize,
 }
 
-pub fn check_history(operations: &[Operation], final_state: &FinalState) -> CheckResult {
+pub(crate) fn check_history(operations: &[Operation], final_state: &FinalState) -> CheckResult {
     let mut result = CheckResult::default();
     let keys = group_by_key(operations);
     let no_changes = Vec::new();

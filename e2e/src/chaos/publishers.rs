@@ -16,7 +16,7 @@ use super::requests;
 use crate::harness::http::{Connection, post};
 use crate::harness::people::TokenIssuer;
 
-pub const NAMESPACE: &str = "/governed";
+pub(crate) const NAMESPACE: &str = "/governed";
 /// Every user may submit and approve; a request needs two approvals from other users.
 const USERS: [&str; 4] = ["ada", "ben", "cyd", "dan"];
 const REQUIRED_APPROVALS: u8 = 2;
@@ -26,7 +26,7 @@ const KEYS: usize = 3;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
 const MAX_DELAY_MS: u64 = 300;
 
-pub struct Publishers {
+pub(crate) struct Publishers {
     stop: Arc<AtomicBool>,
     tasks: JoinSet<BTreeSet<String>>,
 }
@@ -43,7 +43,7 @@ impl Publishers {
     ///
     /// # Errors
     /// If the namespace cannot be created, or nothing is published.
-    pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
+    pub(crate) async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
         let people = USERS.map(|name| format!("user:{}/{name}", TokenIssuer::REALM));
         // Other clients write directly in `/`, which is refused if a reviewed namespace inherits the keys.
         let governance = json!({
@@ -77,7 +77,7 @@ impl Publishers {
     ///
     /// # Errors
     /// If a publisher task failed.
-    pub async fn stop(mut self) -> anyhow::Result<BTreeSet<String>> {
+    pub(crate) async fn stop(mut self) -> anyhow::Result<BTreeSet<String>> {
         self.stop.store(true, Ordering::Relaxed);
         let mut published = BTreeSet::new();
         while let Some(result) = self.tasks.join_next().await {

@@ -1,16 +1,16 @@
 //! A seeded, reproducible random number generator (`SplitMix64`).
 
 #[derive(Clone, Debug)]
-pub struct Random(u64);
+pub(crate) struct Random(u64);
 
 impl Random {
-    pub fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         Self(seed)
     }
 
     /// Derives a separate generator for the task identified by `number`.
     #[must_use]
-    pub fn fork(&self, number: usize) -> Self {
+    pub(crate) fn fork(&self, number: usize) -> Self {
         let number = u64::try_from(number).unwrap_or(u64::MAX);
         let mut branch = Self(self.0 ^ number.wrapping_mul(0xA24B_AED4_963E_E407));
         branch.next();
@@ -18,21 +18,21 @@ impl Random {
     }
 
     /// `bound` is exclusive and must not be 0.
-    pub fn below(&mut self, bound: u64) -> u64 {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound
     }
 
     /// `count` is exclusive and must not be 0.
-    pub fn index(&mut self, count: usize) -> usize {
+    pub(crate) fn index(&mut self, count: usize) -> usize {
         let bound = u64::try_from(count).unwrap_or(u64::MAX);
         usize::try_from(self.below(bound)).unwrap_or(0)
     }
 
-    pub fn chance(&mut self, percent: u64) -> bool {
+    pub(crate) fn chance(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }
 
-    pub fn shuffle<T>(&mut self, items: &mut [T]) {
+    pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             items.swap(last, self.index(last + 1));
         }

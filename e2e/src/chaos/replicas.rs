@@ -7,7 +7,7 @@ use super::oracle::{Violation, ViolationKind};
 use crate::harness::http;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Replica {
+pub(crate) struct Replica {
     /// Number of audit events, and hash of the last.
     pub head: (u64, String),
     /// Every live key with its value, as pages of JSON.
@@ -16,7 +16,7 @@ pub struct Replica {
 
 /// Reads each node's state once it has applied the leader's current log; also returns any divergence or audit
 /// violation.
-pub async fn read(cluster: &Cluster) -> anyhow::Result<(Vec<Replica>, Vec<Violation>)> {
+pub(crate) async fn read(cluster: &Cluster) -> anyhow::Result<(Vec<Replica>, Vec<Violation>)> {
     let (leader, _) = cluster.leader().await?;
     let status = cluster.status(leader).await?;
     let index = status.last_log_index;

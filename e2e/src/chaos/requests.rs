@@ -6,9 +6,6 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::history::{Action, LiveVersion, Outcome};
-pub use crate::compat::chaos_requests::*;
-#[doc(hidden)]
-pub use crate::harness::http::get;
 use crate::harness::http::{self, Connection};
 
 /// The version of a key that a client last saw, for use in `If-Match`.
@@ -56,7 +53,7 @@ pub async fn send(
 }
 
 /// `known` sets `If-Match`; `name` is the idempotency key of a retryable write.
-pub fn format_request(
+pub(crate) fn format_request(
     action: &Action,
     key: &str,
     known: Option<&KnownVersion>,
@@ -81,7 +78,7 @@ pub fn format_request(
 }
 
 /// Combines the unknown outcome of a write's `first` attempt with that of its `retry` with the same idempotency key.
-pub fn merge_retry_result(first: RequestResult, retry: RequestResult) -> RequestResult {
+pub(crate) fn merge_retry_result(first: RequestResult, retry: RequestResult) -> RequestResult {
     match &retry.0 {
         // The original response, or the expected version can never be live again, so neither attempt has an effect.
         Outcome::Written { .. } | Outcome::Mismatch => retry,
@@ -141,7 +138,7 @@ fn problem_type(problem: &Value) -> String {
     kind.rsplit('/').next().unwrap_or_default().to_owned()
 }
 
-pub async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyhow::Result<u16> {
+pub(crate) async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyhow::Result<u16> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;
         let request = http::post(path, &format!("x-api-key: {api_key}"), &body);
@@ -153,7 +150,7 @@ pub async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyho
 }
 
 /// In seconds, from the node's `Date` header.
-pub async fn clock_offset(address: &str) -> anyhow::Result<i64> {
+pub(crate) async fn clock_offset(address: &str) -> anyhow::Result<i64> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;
         connection
@@ -168,7 +165,7 @@ pub async fn clock_offset(address: &str) -> anyhow::Result<i64> {
 }
 
 /// Opens a streaming `GET`; the body is a sequence of lines until the connection closes.
-pub async fn open_stream(address: &str, api_key: &str, path: &str, headers: &str) -> anyhow::Result<Connection> {
+pub(crate) async fn open_stream(address: &str, api_key: &str, path: &str, headers: &str) -> anyhow::Result<Connection> {
     let mut connection = Connection::open(address).await?;
     // HTTP/1.0 avoids chunked encoding, so the body can be read line by line.
     let request = format!("GET {path} HTTP/1.0\r\nhost: confman\r\nx-api-key: {api_key}\r\n{headers}\r\n");

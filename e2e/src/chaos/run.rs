@@ -210,7 +210,7 @@ impl Report {
         Ok(())
     }
 
-    pub fn violation_kinds(&self) -> BTreeSet<ViolationKind> {
+    pub(crate) fn violation_kinds(&self) -> BTreeSet<ViolationKind> {
         let violations = self.check_result.violations.iter();
         violations.map(|violation| violation.broken).collect()
     }

@@ -6,23 +6,23 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
-use crate::harness::processes::Process;
+use confman_launcher::processes::Process;
 
 const SYNC_SYSCALLS: &str = "fsync,fdatasync";
 
 /// An attached strace process, which detaches on drop.
 #[derive(Debug)]
-pub struct Tracer {
+pub(crate) struct Tracer {
     process: Process,
 }
 
 impl Tracer {
-    pub fn delay(process: &Process, by: Duration, dir: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn delay(process: &Process, by: Duration, dir: &Path) -> anyhow::Result<Self> {
         Self::attach(process, &format!("delay_enter={}", by.as_micros()), dir)
     }
 
     /// Makes every sync of `process` fail with `EIO`.
-    pub fn fail(process: &Process, dir: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn fail(process: &Process, dir: &Path) -> anyhow::Result<Self> {
         Self::attach(process, "error=EIO", dir)
     }
 
@@ -37,7 +37,7 @@ impl Tracer {
         Ok(Self { process })
     }
 
-    pub fn injection_count(&self) -> anyhow::Result<usize> {
+    pub(crate) fn injection_count(&self) -> anyhow::Result<usize> {
         let log = std::fs::read_to_string(self.process.log()).context("read what strace says")?;
         let is_injected = |line: &&str| line.contains("(DELAYED)") || line.contains("(INJECTED)");
         Ok(log.lines().filter(is_injected).count())

@@ -21,13 +21,13 @@ const UNSYNCED_MARKER: &str = "unsynced";
 /// A mounted file system. It is unmounted on drop, or at the latest when the sandbox exits, which also frees the loop
 /// device.
 #[derive(Debug)]
-pub struct Volume {
+pub(crate) struct Volume {
     image: PathBuf,
     mount_point: PathBuf,
 }
 
 impl Volume {
-    pub fn create(dir: &Path, name: &str) -> anyhow::Result<Self> {
+    pub(crate) fn create(dir: &Path, name: &str) -> anyhow::Result<Self> {
         let volume = Self {
             image: dir.join(format!("{name}.ext4")),
             mount_point: dir.join(name),
@@ -42,7 +42,7 @@ impl Volume {
         Ok(volume)
     }
 
-    pub fn data_dir(&self) -> PathBuf {
+    pub(crate) fn data_dir(&self) -> PathBuf {
         self.mount_point.join("data")
     }
 
@@ -53,7 +53,7 @@ impl Volume {
     }
 
     /// Fills the volume with a ballast file, leaving only `FREE_BYTES_WHEN_FULL` free.
-    pub fn fill(&self) -> anyhow::Result<()> {
+    pub(crate) fn fill(&self) -> anyhow::Result<()> {
         let mounted = self.mount_point.display().to_string();
         let free = run("df", ["--output=avail", "-B1", &mounted])?;
         let free: Option<u64> = free.lines().nth(1).and_then(|line| line.trim().parse().ok());
@@ -63,7 +63,7 @@ impl Volume {
         run_command(fallocate.arg(self.mount_point.join("ballast"))).map(drop)
     }
 
-    pub fn fill_completely(&self) -> anyhow::Result<()> {
+    pub(crate) fn fill_completely(&self) -> anyhow::Result<()> {
         self.fill()?;
         let ballast = File::options().append(true).open(self.mount_point.join("ballast"));
         let mut ballast = ballast.context("open what takes the room")?;
@@ -73,17 +73,17 @@ impl Volume {
         }
     }
 
-    pub fn free_space(&self) -> anyhow::Result<()> {
+    pub(crate) fn free_space(&self) -> anyhow::Result<()> {
         std::fs::remove_file(self.mount_point.join("ballast")).context("remove what takes the room")
     }
 
     /// Deletes the node's data. The node must have exited.
-    pub fn wipe(&self) -> anyhow::Result<()> {
+    pub(crate) fn wipe(&self) -> anyhow::Result<()> {
         std::fs::remove_dir_all(self.data_dir()).context("remove the data")
     }
 
     /// Writes the synced marker that [`Self::restore_power`] checks.
-    pub fn prepare_power_cut(&self) -> anyhow::Result<()> {
+    pub(crate) fn prepare_power_cut(&self) -> anyhow::Result<()> {
         let mut synced = File::create(self.mount_point.join(SYNCED_MARKER)).context("create a file")?;
         synced.write_all(b"synced").context("write a file")?;
         synced.sync_all().context("sync a file")?;
@@ -93,7 +93,7 @@ impl Volume {
 
     /// Simulates a power cut: no more writes reach the disk, and unsynced data is lost (`EXT4_IOC_SHUTDOWN` without a
     /// flush).
-    pub fn cut_power(&self) -> anyhow::Result<()> {
+    pub(crate) fn cut_power(&self) -> anyhow::Result<()> {
         std::fs::write(self.mount_point.join(UNSYNCED_MARKER), b"unsynced").context("write a file")?;
         let mounted = self.mount_point.display().to_string();
         run("xfs_io", ["-x", "-c", "shutdown", &mounted])?;
@@ -102,7 +102,7 @@ impl Volume {
 
     /// Remounts the volume after a power cut; the node must have exited. Fails if synced data was lost. Returns `false`
     /// if the unsynced marker survived too: the kernel happened to write it out in time, so the cut had no effect.
-    pub fn restore_power(&self) -> anyhow::Result<bool> {
+    pub(crate) fn restore_power(&self) -> anyhow::Result<bool> {
         let mounted = self.mount_point.display().to_string();
         run("umount", [mounted.as_str()])?;
         self.mount()?;

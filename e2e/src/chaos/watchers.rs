@@ -11,7 +11,6 @@ use super::cluster::Cluster;
 use super::oracle::{FinalState, Violation, ViolationKind};
 use super::random::Random;
 use super::requests;
-pub use crate::compat::chaos_watchers::*;
 
 /// A stream that is silent for longer is dead: heartbeats come every 15 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -19,7 +18,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_CONNECTION_MS: u64 = 5_000;
 
 #[derive(Clone, Debug, Default)]
-pub struct ReceivedEvents {
+pub(crate) struct ReceivedEvents {
     /// The log index at which the watch started; only later changes are expected. `None` until the stream is ready.
     pub since: Option<u64>,
     last_id: Option<String>,
@@ -32,7 +31,7 @@ pub struct ReceivedEvents {
 }
 
 /// The watchers stop on drop.
-pub struct Watchers {
+pub(crate) struct Watchers {
     received: Vec<Arc<Mutex<ReceivedEvents>>>,
     _tasks: JoinSet<()>,
 }
@@ -47,7 +46,7 @@ struct Watcher {
 
 impl Watchers {
     /// Starts one watcher per node of `cluster`; a watcher moves to the next node when its connection fails.
-    pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
+    pub(crate) async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
         let (mut received, mut tasks) = (Vec::new(), JoinSet::new());
         for node in cluster.node_indices() {
             let watcher = Watcher {
@@ -72,12 +71,12 @@ impl Watchers {
         Ok(watchers)
     }
 
-    pub fn received(&self) -> Vec<ReceivedEvents> {
+    pub(crate) fn received(&self) -> Vec<ReceivedEvents> {
         self.received.iter().map(|events| lock(events).clone()).collect()
     }
 
     /// Waits until every watcher has received the change at `index`, or a timeout passes, and returns their events.
-    pub async fn wait_for_index(&self, index: u64) -> Vec<ReceivedEvents> {
+    pub(crate) async fn wait_for_index(&self, index: u64) -> Vec<ReceivedEvents> {
         let deadline = Instant::now() + 2 * IDLE_TIMEOUT;
         loop {
             let events = self.received();
@@ -157,7 +156,7 @@ impl ReceivedEvents {
     }
 }
 
-pub fn check(events: &ReceivedEvents, final_state: &FinalState) -> Vec<Violation> {
+pub(crate) fn check(events: &ReceivedEvents, final_state: &FinalState) -> Vec<Violation> {
     let violation = |complaint: &String| Violation::new(ViolationKind::WatchBroken, complaint);
     let mut violations: Vec<_> = events.complaints.iter().map(violation).collect();
     let since = events.since.unwrap_or(u64::MAX);

@@ -1,6 +1,5 @@
 //! Terminal output of the demo: steps, the commands that run, their output, and progress while waiting.
 
-pub use crate::compat::harness_console::*;
 use std::io::{IsTerminal as _, Write as _};
 use std::time::{Duration, Instant};
 
@@ -38,14 +37,14 @@ impl Console {
         print_line(&format!("\n{}", self.paint("1", text)));
     }
 
-    pub fn step(&self, number: usize, total: usize, title: &str) {
+    pub(crate) fn step(&self, number: usize, total: usize, title: &str) {
         let elapsed = format_duration(self.started.elapsed());
         let counter = self.paint("1;36", &format!("[{number}/{total}]"));
         print_line(&format!("\n{counter} {}  ({elapsed})", self.paint("1", title)));
     }
 
     /// Prints one sentence on why the step matters.
-    pub fn explain(&self, text: &str) {
+    pub(crate) fn explain(&self, text: &str) {
         print_line(&format!("  {}", self.paint("2", text)));
     }
 
@@ -64,19 +63,19 @@ impl Console {
     }
 
     /// Replaces the progress line, on a terminal only; an empty string clears it.
-    pub fn progress(&self, status: &str) {
+    pub(crate) fn progress(&self, status: &str) {
         if self.is_terminal {
             let truncated: String = status.trim().chars().take(MAX_PROGRESS_WIDTH).collect();
             print_flushed(&format!("{ERASE_LINE}    {}", self.paint("2", &truncated)));
         }
     }
 
-    pub fn done(&self, text: &str, elapsed: Duration) {
+    pub(crate) fn done(&self, text: &str, elapsed: Duration) {
         let elapsed = format_duration(elapsed);
         print_line(&format!("  {} {text}  ({elapsed})", self.paint("1;32", "ok")));
     }
 
-    pub fn failed(&self, text: &str) {
+    pub(crate) fn failed(&self, text: &str) {
         print_line(&format!("  {} {text}", self.paint("1;31", "FAILED")));
     }
 
@@ -90,7 +89,7 @@ impl Console {
     ///
     /// # Errors
     /// If `check` fails, or `timeout` passes; the timeout error includes the last status.
-    pub fn wait_for<T>(
+    pub(crate) fn wait_for<T>(
         &self,
         what: &str,
         timeout: Duration,
@@ -127,7 +126,7 @@ impl Console {
         }
     }
 
-    pub fn has_colour(&self) -> bool {
+    pub(crate) fn has_colour(&self) -> bool {
         self.colour
     }
 
@@ -141,7 +140,7 @@ impl Console {
 }
 
 #[derive(Debug)]
-pub enum PollResult<T> {
+pub(crate) enum PollResult<T> {
     Found(T),
     /// The condition is not met yet; holds the current status for display.
     NotYet(String),
@@ -158,7 +157,7 @@ impl PollResult<()> {
 }
 
 impl<T> PollResult<T> {
-    pub fn map<U>(self, change: impl FnOnce(T) -> U) -> PollResult<U> {
+    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> PollResult<U> {
         match self {
             Self::Found(found) => PollResult::Found(change(found)),
             Self::NotYet(status) => PollResult::NotYet(status),

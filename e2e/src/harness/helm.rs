@@ -5,7 +5,6 @@ use std::process::{Command, Stdio};
 
 use anyhow::Context as _;
 
-pub use crate::compat::harness_helm::*;
 use crate::harness::console::Console;
 use crate::harness::kubectl::{Kubectl, shell_quote};
 use crate::harness::repository_root;
@@ -38,7 +37,7 @@ impl Helm {
         Ok(printed)
     }
 
-    pub fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<String> {
+    pub(crate) fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<String> {
         let words: Vec<_> = arguments.iter().map(|argument| shell_quote(argument)).collect();
         console.command(&format!("helm {}", words.join(" ")));
         self.run_silently(arguments)

@@ -31,7 +31,7 @@ impl Connection {
     }
 
     /// Connects from the IP address `source`, to simulate a pod with its own address.
-    pub async fn open_from(source: IpAddr, address: &str) -> anyhow::Result<Self> {
+    pub(crate) async fn open_from(source: IpAddr, address: &str) -> anyhow::Result<Self> {
         let socket = TcpSocket::new_v4().context("open a socket")?;
         socket
             .bind((source, 0).into())
@@ -85,7 +85,7 @@ impl Connection {
     }
 
     /// Sends a raw request and returns the response's status, leaving the body unread.
-    pub async fn send_for_status(&mut self, request: &[u8]) -> anyhow::Result<u16> {
+    pub(crate) async fn send_for_status(&mut self, request: &[u8]) -> anyhow::Result<u16> {
         self.stream.get_mut().write_all(request).await.context("send")?;
         self.head.clear();
         loop {
@@ -101,14 +101,14 @@ impl Connection {
     }
 
     /// Returns a header of the last response.
-    pub fn header(&self, name: &str) -> Option<&str> {
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
         let fields = self.head.lines().filter_map(|line| line.split_once(':'));
         let mut named = fields.filter(|(field, _)| field.eq_ignore_ascii_case(name));
         named.next().map(|(_, value)| value.trim())
     }
 
     /// Reads the next line of a body that ends with the connection; `None` at its end.
-    pub async fn body_line(&mut self) -> anyhow::Result<Option<String>> {
+    pub(crate) async fn body_line(&mut self) -> anyhow::Result<Option<String>> {
         let mut line = String::new();
         let read = self.stream.read_line(&mut line).await.context("read the body")?;
         Ok((read > 0).then_some(line))

@@ -6,11 +6,10 @@ use std::path::Path;
 use anyhow::Context as _;
 use sha2::{Digest as _, Sha256};
 
-pub use crate::compat::harness_images::*;
 use crate::harness::repository_root;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Image {
+pub(crate) struct Image {
     /// Name of the binary in the image.
     pub program: &'static str,
     pub reference: &'static str,
@@ -18,7 +17,7 @@ pub struct Image {
     pub variable: &'static str,
 }
 
-pub const IMAGES: [Image; 3] = [
+pub(crate) const IMAGES: [Image; 3] = [
     Image {
         program: "confman-node",
         reference: "localhost/confman-node:dev",
@@ -40,10 +39,10 @@ pub const IMAGES: [Image; 3] = [
 const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CARGO_PKG_VERSION"));
 
 /// A text in a manifest and its replacement.
-pub type Replacement = (String, String);
+pub(crate) type Replacement = (String, String);
 
 /// Appends a digest of the binary to `reference`, so that an image of another build never runs by mistake.
-pub fn tag_with_digest(reference: &str, binary: &Path) -> anyhow::Result<String> {
+pub(crate) fn tag_with_digest(reference: &str, binary: &Path) -> anyhow::Result<String> {
     let bytes = fs::read(binary).with_context(|| format!("read {}", binary.display()))?;
     let digest = Sha256::digest(&bytes);
     let short = hex::encode(&digest[..6]);
@@ -54,7 +53,7 @@ pub fn tag_with_digest(reference: &str, binary: &Path) -> anyhow::Result<String>
 ///
 /// # Errors
 /// If a variable is not set; the error explains how to build and push the image.
-pub fn pushed_image_replacements(variable: impl Fn(&str) -> Option<String>) -> anyhow::Result<Vec<Replacement>> {
+pub(crate) fn pushed_image_replacements(variable: impl Fn(&str) -> Option<String>) -> anyhow::Result<Vec<Replacement>> {
     let mut replacements = Vec::new();
     let mut missing = Vec::new();
     for image in IMAGES {
@@ -87,7 +86,7 @@ fn push_instructions(image: Image) -> String {
 
 /// Converts a Kubernetes username to a role subject. A prefix before a slash means a realm, so names with a slash get
 /// an explicit one.
-pub fn role_subject(username: &str) -> String {
+pub(crate) fn role_subject(username: &str) -> String {
     let account = username.strip_prefix("system:serviceaccount:");
     match account.and_then(|account| account.split_once(':')) {
         Some((namespace, name)) => format!("serviceaccount:{namespace}/{name}"),
@@ -98,7 +97,7 @@ pub fn role_subject(username: &str) -> String {
 
 /// Copies the manifest or manifest directory at `path` (relative to the repository root) into `dir`, applying
 /// `replacements`. Returns the path of the copy.
-pub fn copy_manifest(path: &str, dir: &Path, replacements: &[Replacement]) -> anyhow::Result<String> {
+pub(crate) fn copy_manifest(path: &str, dir: &Path, replacements: &[Replacement]) -> anyhow::Result<String> {
     let original = repository_root().join(path);
     let name = original.file_name().context("a manifest has a name")?;
     let copy = dir.join(name);

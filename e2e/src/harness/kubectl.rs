@@ -8,7 +8,6 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
-pub use crate::compat::harness_kubectl::*;
 use crate::harness::console::{Console, PollResult};
 use crate::harness::repository_root;
 
@@ -40,7 +39,7 @@ const MAX_PROMPTS: usize = 8;
 impl Kubectl {
     /// Returns a copy whose contexts all default to `namespace`. Writes an overlay kubeconfig into `dir` and leaves the
     /// current one unchanged.
-    pub fn with_namespace(&self, namespace: &str, dir: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn with_namespace(&self, namespace: &str, dir: &Path) -> anyhow::Result<Self> {
         let current: Value = serde_json::from_str(&self.run_silently(&["config", "view", "-o", "json"])?)?;
         let mut overlay = json!({"apiVersion": "v1", "kind": "Config"});
         for field in ["current-context", "contexts"] {
@@ -74,7 +73,7 @@ impl Kubectl {
         Ok(printed)
     }
 
-    pub fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<()> {
+    pub(crate) fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<()> {
         console.command(&self.format_command(None, arguments));
         stdout_or_error(&self.execute(None, arguments)?).map(drop)
     }
@@ -84,7 +83,7 @@ impl Kubectl {
     ///
     /// # Errors
     /// If the shell fails; the error includes the terminal contents.
-    pub fn run_confirming_prompts(&self, console: &Console, lines: &str) -> anyhow::Result<String> {
+    pub(crate) fn run_confirming_prompts(&self, console: &Console, lines: &str) -> anyhow::Result<String> {
         console.command(lines);
         let mut command = self.with_environment(Command::new("script"));
         let shell = format!("bash -ec {}", shell_quote(lines));
@@ -147,7 +146,7 @@ impl Kubectl {
             .context("read what kubectl printed")
     }
 
-    pub fn wait_for<T>(
+    pub(crate) fn wait_for<T>(
         &self,
         console: &Console,
         (namespace, kind, name): (&str, &str, &str),
@@ -163,7 +162,7 @@ impl Kubectl {
     }
 
     /// Formats the command as a user would type it.
-    pub fn format_command(&self, user: Option<&str>, arguments: &[&str]) -> String {
+    pub(crate) fn format_command(&self, user: Option<&str>, arguments: &[&str]) -> String {
         let words = self.arguments_for_user(user, arguments);
         let words: Vec<_> = words.iter().map(|word| shell_quote(word)).collect();
         format!("kubectl {}", words.join(" "))
@@ -233,7 +232,7 @@ pub fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
 }
 
 /// Returns `Found` if the condition is `True` for the current generation, and otherwise its reason and message.
-pub fn check_condition(object: &Value, kind: &str) -> PollResult<()> {
+pub(crate) fn check_condition(object: &Value, kind: &str) -> PollResult<()> {
     let Some(condition) = condition(object, kind) else {
         return PollResult::NotYet(format!("no condition {kind} yet"));
     };

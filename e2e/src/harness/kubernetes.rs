@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use serde_json::Value;
 
-pub use crate::compat::harness_kubernetes::*;
 use crate::harness::console::{Console, format_duration};
 use crate::harness::kubectl::{Identity, Kubectl};
 use crate::harness::repository_root;
@@ -140,7 +139,7 @@ impl Kubernetes {
     }
 
     /// Builds the image `reference` from a binary, or from the files of a directory, and loads it into the cluster.
-    pub fn load_image(&self, console: &Console, reference: &str, binary: &Path) -> anyhow::Result<()> {
+    pub(crate) fn load_image(&self, console: &Console, reference: &str, binary: &Path) -> anyhow::Result<()> {
         let file = tempfile::Builder::new().suffix(".tar").tempfile();
         let file = file.context("make room for an image")?;
         let kind = if binary.is_dir() { "directory" } else { "program" };
@@ -186,7 +185,7 @@ impl Kubernetes {
 
     /// Stops the API server for `time` while pods keep running. Returns `false`, and does nothing, unless the cluster
     /// is local.
-    pub fn stop_api_server_for(&self, console: &Console, time: Duration) -> anyhow::Result<bool> {
+    pub(crate) fn stop_api_server_for(&self, console: &Console, time: Duration) -> anyhow::Result<bool> {
         if self.origin != Origin::Local {
             return Ok(false);
         }

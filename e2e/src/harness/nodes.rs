@@ -15,7 +15,7 @@ use confman_launcher::ports::ReservedPort;
 pub(crate) use self::fixture::ClusterFixture;
 use self::fixture::SERVICE_ACCOUNTS_DIR;
 use crate::harness::http::Connection;
-use crate::harness::processes::{Process, workspace_binary};
+use confman_launcher::processes::{Process, workspace_binary};
 
 /// How long a node may take to start, and a cluster to elect a leader.
 const START_TIMEOUT: Duration = Duration::from_mins(1);
@@ -105,7 +105,7 @@ impl LocalNodes {
     }
 
     /// Stops the nodes with SIGTERM, like Kubernetes. An instrumented binary writes its profile only on a clean exit.
-    pub fn stop(mut self) -> anyhow::Result<()> {
+    pub(crate) fn stop(mut self) -> anyhow::Result<()> {
         self.nodes.iter().try_for_each(|node| node.signal("TERM"))?;
         for node in &mut self.nodes {
             let status = node.wait()?;
@@ -124,7 +124,7 @@ impl LocalNodes {
     }
 
     /// Kills a node, deletes its data, and starts it again.
-    pub fn wipe_and_restart(&mut self, ordinal: usize) -> anyhow::Result<()> {
+    pub(crate) fn wipe_and_restart(&mut self, ordinal: usize) -> anyhow::Result<()> {
         let name = node_name(ordinal);
         let node = self.nodes.get_mut(ordinal).context("no such node")?;
         node.kill();

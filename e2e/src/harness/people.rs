@@ -1,7 +1,6 @@
 //! Test users who submit and approve changes. They log in with tokens from a fake OIDC issuer, whose public key the
 //! nodes get inline.
 
-pub use crate::compat::harness_people::*;
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

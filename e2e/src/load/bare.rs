@@ -11,7 +11,7 @@ use confman_launcher::ports::ReservedPort;
 use tokio::net::TcpListener;
 
 use crate::harness::http::Connection;
-use crate::harness::processes::Process;
+use confman_launcher::processes::Process;
 
 /// Re-executes this binary as the bare server, logging to `dir`; returns its address and process.
 pub async fn start(body_bytes: usize, dir: &Path) -> anyhow::Result<(String, Process)> {

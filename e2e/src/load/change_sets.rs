@@ -10,7 +10,6 @@ use serde_json::json;
 use super::namespaces::{self, REVIEWED_NAMESPACE, send_expecting};
 use super::pages::median;
 use super::publish::PublishResponse;
-pub use crate::compat::load_change_sets::*;
 use crate::harness::http::{Connection, get, post};
 use crate::harness::nodes::{LocalNodes, Options};
 use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};

@@ -14,10 +14,9 @@ use super::namespaces::DIRECT_NAMESPACE;
 use super::options::MAX_OPERATIONS;
 pub use super::options::{LoadOptions, Target};
 use super::report::{self, Memory, Report, Row};
-pub use crate::compat::load_compare::*;
 use crate::harness::nodes::{self, LocalNodes};
 use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
-use crate::harness::processes::{MemoryUsage, Process};
+use confman_launcher::processes::{MemoryUsage, Process};
 
 #[derive(Clone, Copy, Debug)]
 pub enum Task {
@@ -224,6 +223,6 @@ impl Findings {
     }
 }
 
-pub fn max_memory_kib(processes: &[Process], kib: impl Fn(MemoryUsage) -> u64) -> u64 {
+pub(crate) fn max_memory_kib(processes: &[Process], kib: impl Fn(MemoryUsage) -> u64) -> u64 {
     processes.iter().map(|process| kib(process.memory())).max().unwrap_or(0)
 }

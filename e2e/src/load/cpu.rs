@@ -16,7 +16,7 @@ use super::options::{LoadOptions, MAX_OPERATIONS, Target};
 use super::report::{median_ratio, table};
 use crate::harness::nodes::{self, LocalNodes};
 use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
-use crate::harness::processes::Process;
+use confman_launcher::processes::Process;
 
 #[derive(Clone, Debug, Args)]
 pub struct CpuOptions {

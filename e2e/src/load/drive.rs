@@ -9,11 +9,10 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use hdrhistogram::Histogram;
 
-pub use crate::compat::load_drive::*;
-use crate::harness::processes::own_cpu_time;
+use confman_launcher::processes::own_cpu_time;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     pub clients: usize,
     pub warm_up: Duration,
     /// Maximum duration of the measurement.
@@ -39,7 +38,7 @@ impl Plan {
 }
 
 #[derive(Clone, Debug)]
-pub struct Measurement {
+pub(crate) struct Measurement {
     pub operations: u64,
     pub failures: u64,
     pub first_failure: Option<String>,
@@ -50,7 +49,7 @@ pub struct Measurement {
 }
 
 impl Measurement {
-    pub fn per_second(&self) -> f64 {
+    pub(crate) fn per_second(&self) -> f64 {
         #[expect(clippy::cast_precision_loss, reason = "operations are bounded far below 2^52")]
         let operations = self.operations as f64;
         operations / self.elapsed.as_secs_f64()
@@ -65,7 +64,7 @@ impl Measurement {
     }
 
     /// Adds the results of another run of the same plan.
-    pub fn merge(&mut self, other: &Self) -> anyhow::Result<()> {
+    pub(crate) fn merge(&mut self, other: &Self) -> anyhow::Result<()> {
         self.operations += other.operations;
         self.failures += other.failures;
         self.elapsed += other.elapsed;
@@ -77,7 +76,7 @@ impl Measurement {
     }
 }
 
-pub trait Client: Send + 'static {
+pub(crate) trait Client: Send + 'static {
     /// Runs operation number `sequence` and waits for its response.
     fn call(&mut self, sequence: u64) -> impl Future<Output = anyhow::Result<()>> + Send;
 }
@@ -115,7 +114,7 @@ impl Schedule {
 }
 
 /// Runs `clients` until the plan's duration or operation limit is reached.
-pub async fn drive<C: Client>(plan: Plan, clients: Vec<C>, first_sequence: u64) -> anyhow::Result<Measurement> {
+pub(crate) async fn drive<C: Client>(plan: Plan, clients: Vec<C>, first_sequence: u64) -> anyhow::Result<Measurement> {
     let sequence = Arc::new(AtomicU64::new(first_sequence));
     let start = Instant::now();
     let measure_from = start + plan.warm_up;

@@ -15,11 +15,10 @@ use tonic_prost::ProstCodec;
 use super::Workload;
 use super::drive::Client;
 use super::http::Operation;
-pub use crate::compat::load_etcd::*;
-use crate::harness::processes::Process;
+use confman_launcher::processes::Process;
 
 /// Connections to each etcd process; clients share them, as etcd's own benchmark does.
-pub const CONNECTIONS: usize = 8;
+pub(crate) const CONNECTIONS: usize = 8;
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 const FIRST_WRITE: Workload = Workload {
     operation: Operation::Put,
@@ -29,14 +28,14 @@ const FIRST_WRITE: Workload = Workload {
 
 /// A running etcd cluster; dropping it kills the processes.
 #[derive(Debug)]
-pub struct LocalEtcd {
+pub(crate) struct LocalEtcd {
     processes: Vec<Process>,
     channels: Vec<Channel>,
 }
 
 impl LocalEtcd {
     /// Starts `count` processes with fsync on, and waits until they accept a write.
-    pub async fn start(binary: &Path, dir: &Path, count: usize) -> anyhow::Result<Self> {
+    pub(crate) async fn start(binary: &Path, dir: &Path, count: usize) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
         let ports = ReservedPort::several(count * 2)?;
         let urls: Vec<String> = ports.iter().map(|port| format!("http://{}", port.address())).collect();
@@ -85,7 +84,7 @@ impl LocalEtcd {
         Ok(())
     }
 
-    pub fn client(&self, index: usize, work: Workload) -> EtcdClient {
+    pub(crate) fn client(&self, index: usize, work: Workload) -> EtcdClient {
         EtcdClient {
             grpc: Grpc::new(self.channels[index % self.channels.len()].clone()),
             work,
@@ -93,19 +92,19 @@ impl LocalEtcd {
         }
     }
 
-    pub fn processes(&self) -> &[Process] {
+    pub(crate) fn processes(&self) -> &[Process] {
         &self.processes
     }
 }
 
 /// Path of the etcd binary that `make etcd` builds from `e2e/etcd`.
-pub fn default_binary() -> PathBuf {
+pub(crate) fn default_binary() -> PathBuf {
     let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
     home.join(".cache/confman/etcd/etcd")
 }
 
 #[derive(Debug)]
-pub struct EtcdClient {
+pub(crate) struct EtcdClient {
     grpc: Grpc<Channel>,
     work: Workload,
     reads_all: bool,
@@ -114,7 +113,7 @@ pub struct EtcdClient {
 impl EtcdClient {
     /// Makes each request read all keys as one range.
     #[must_use]
-    pub fn with_range_reads(self) -> Self {
+    pub(crate) fn with_range_reads(self) -> Self {
         Self {
             reads_all: true,
             ..self

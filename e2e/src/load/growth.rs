@@ -22,9 +22,8 @@ use super::compare::{Findings, LoadOptions, Target, Task, max_memory_kib};
 use super::etcd;
 use super::http::Operation;
 use super::{plot, report};
-pub use crate::compat::load_growth::*;
 use crate::harness::nodes::{self, LocalNodes};
-use crate::harness::processes::{Process, workspace_binary};
+use confman_launcher::processes::{Process, workspace_binary};
 
 /// The name that selects all of `SCENARIOS`.
 const UNSETTLED: &str = "unsettled";

@@ -2,9 +2,7 @@
 
 use super::Workload;
 use super::drive::Client;
-pub use crate::compat::load_http::*;
-#[doc(hidden)]
-pub use crate::harness::http::{Connection, connect};
+use crate::harness::http::Connection;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
@@ -14,7 +12,7 @@ pub enum Operation {
 }
 
 #[derive(Clone, Debug)]
-pub struct RequestGenerator {
+pub(crate) struct RequestGenerator {
     pub api_key: String,
     /// The URL path prefix of the keys.
     path: String,
@@ -22,7 +20,7 @@ pub struct RequestGenerator {
 }
 
 impl RequestGenerator {
-    pub fn new(api_key: &str, namespace: &str, work: Workload) -> Self {
+    pub(crate) fn new(api_key: &str, namespace: &str, work: Workload) -> Self {
         Self {
             api_key: api_key.to_owned(),
             path: format!("/api/v1/config{}/", namespace.trim_end_matches('/')),
@@ -31,7 +29,7 @@ impl RequestGenerator {
     }
 
     /// Returns the method, path with query, and body of request number `sequence`.
-    pub fn request_parts(&self, sequence: u64) -> (&'static str, String, String) {
+    pub(crate) fn request_parts(&self, sequence: u64) -> (&'static str, String, String) {
         let Self { path, work, .. } = self;
         let key = super::key(sequence, work.keys);
         match work.operation {
@@ -44,13 +42,13 @@ impl RequestGenerator {
 
 /// A benchmark client with its own HTTP/1.1 connection.
 #[derive(Debug)]
-pub struct ConfmanClient {
+pub(crate) struct ConfmanClient {
     connection: Connection,
     calls: RequestGenerator,
 }
 
 impl ConfmanClient {
-    pub async fn open(address: &str, calls: RequestGenerator) -> anyhow::Result<Self> {
+    pub(crate) async fn open(address: &str, calls: RequestGenerator) -> anyhow::Result<Self> {
         Ok(Self {
             connection: Connection::open(address).await?,
             calls,
@@ -77,7 +75,7 @@ impl Client for ConfmanClient {
     }
 }
 
-pub fn ensure_success(status: u16, body: &[u8]) -> anyhow::Result<()> {
+pub(crate) fn ensure_success(status: u16, body: &[u8]) -> anyhow::Result<()> {
     let text = || String::from_utf8_lossy(body);
     anyhow::ensure!((200..300).contains(&status), "status {status}: {}", text());
     Ok(())

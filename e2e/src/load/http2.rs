@@ -9,17 +9,16 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 
 use super::drive::Client;
 use super::http::{RequestGenerator, ensure_success};
-pub use crate::compat::load_http2::*;
 use crate::harness::http::connect;
 
 #[derive(Clone, Debug)]
-pub struct SharedConnection {
+pub(crate) struct SharedConnection {
     sender: SendRequest<Full<Bytes>>,
 }
 
 impl SharedConnection {
     /// The server must accept HTTP/2 with prior knowledge.
-    pub async fn open(address: &str) -> anyhow::Result<Self> {
+    pub(crate) async fn open(address: &str) -> anyhow::Result<Self> {
         let stream = connect(address).await?;
         let (sender, connection) = handshake(TokioExecutor::new(), TokioIo::new(stream))
             .await
@@ -31,7 +30,7 @@ impl SharedConnection {
 }
 
 #[derive(Debug)]
-pub struct Http2Client {
+pub(crate) struct Http2Client {
     pub connection: SharedConnection,
     pub calls: RequestGenerator,
 }

@@ -19,7 +19,7 @@ use super::report::{median, table};
 use super::{etcd, wrapper};
 use crate::harness::nodes::{self, LocalNodes};
 use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
-use crate::harness::processes::workspace_binary;
+use confman_launcher::processes::workspace_binary;
 
 const CLIENTS: usize = 16;
 const KEYS: u64 = 300;

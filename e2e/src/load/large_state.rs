@@ -12,7 +12,6 @@ use confman_api::internal::MemberRole;
 use super::Workload;
 use super::drive::{Client, Measurement, Plan, drive};
 use super::http::{ConfmanClient, Operation, RequestGenerator};
-pub use crate::compat::load_large_state::*;
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options, check_ready};
 

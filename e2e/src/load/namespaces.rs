@@ -3,16 +3,15 @@
 use anyhow::Context as _;
 use serde_json::json;
 
-pub use crate::compat::load_namespaces::*;
 use crate::harness::http::{Connection, post};
 
 /// The namespace for direct writes; a schema validates every value.
-pub const DIRECT_NAMESPACE: &str = "/bench";
+pub(crate) const DIRECT_NAMESPACE: &str = "/bench";
 /// The namespace in which changes need one approval.
-pub const REVIEWED_NAMESPACE: &str = "/reviewed";
+pub(crate) const REVIEWED_NAMESPACE: &str = "/reviewed";
 
 /// Idempotent. `api_key` must belong to an admin of `/`.
-pub async fn create(address: &str, api_key: &str) -> anyhow::Result<()> {
+pub(crate) async fn create(address: &str, api_key: &str) -> anyhow::Result<()> {
     let schema = json!({ "additionalProperties": { "type": "string", "minLength": 1 } });
     let written = json!({ "inherit": true, "schema": { "inline": schema.to_string() } });
     let reviewed = json!({ "inherit": true, "workflow": { "requireApproval": true, "minApprovers": 1 } });

@@ -11,7 +11,7 @@ use super::http::Operation;
 use super::{Workload, etcd};
 use crate::harness::nodes::LocalNodes;
 use crate::harness::people::TokenIssuer;
-use crate::harness::processes::Process;
+use confman_launcher::processes::Process;
 
 const WARM_UP: Duration = Duration::from_secs(1);
 pub(super) const MAX_OPERATIONS: u64 = 5_000_000;

@@ -11,7 +11,6 @@ use serde::de::IgnoredAny;
 use super::Workload;
 use super::drive::{Plan, drive};
 use super::http::{ConfmanClient, Operation, RequestGenerator};
-pub use crate::compat::load_pages::*;
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
 

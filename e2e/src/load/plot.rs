@@ -12,9 +12,9 @@ const MARGIN_BOTTOM: f64 = 40.0;
 const COLOURS: [&str; 3] = ["#0072b2", "#d55e00", "#009e73"];
 
 /// One line of a chart: its name, and a positive value for each x axis label.
-pub type Line = (&'static str, Vec<f64>);
+pub(crate) type Line = (&'static str, Vec<f64>);
 
-pub fn chart(title: &str, axis: &[String], lines: &[Line]) -> String {
+pub(crate) fn chart(title: &str, axis: &[String], lines: &[Line]) -> String {
     let values = || lines.iter().flat_map(|(_, values)| values).copied();
     let lowest = values().fold(f64::INFINITY, f64::min).max(1e-9).log10().floor();
     let highest = values().fold(1e-9, f64::max).log10().ceil().max(lowest + 1.0);

@@ -13,7 +13,6 @@ use super::application::{self, ACCEPT_DOTENV, ServiceAccount, VALUE_BYTES, get_r
 use super::compare::max_memory_kib;
 use super::drive::Client as _;
 use super::http::ensure_success;
-pub use crate::compat::load_pods::*;
 use crate::harness::http::{self, Connection};
 use crate::harness::nodes::{LocalNodes, Options};
 

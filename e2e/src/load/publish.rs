@@ -9,7 +9,7 @@ use crate::harness::http::{Connection, post};
 
 /// An author and a reviewer who work on a key of their own, so that no other change supersedes theirs.
 #[derive(Debug)]
-pub struct PublishClient {
+pub(crate) struct PublishClient {
     connection: Connection,
     author_header: String,
     reviewer_header: String,
@@ -26,7 +26,7 @@ pub(super) struct PublishResponse {
 
 impl PublishClient {
     /// `number` selects this client's key.
-    pub async fn open(
+    pub(crate) async fn open(
         address: &str,
         [author, reviewer]: &[String; 2],
         number: usize,

@@ -10,17 +10,17 @@ use serde_json::{Value, json};
 use super::drive::Measurement;
 
 /// Label for Confman with one connection per client.
-pub const CONFMAN: &str = "confman";
+pub(crate) const CONFMAN: &str = "confman";
 /// Label for Confman with shared HTTP/2 connections.
-pub const CONFMAN_HTTP2: &str = "confman, HTTP/2";
-pub const ETCD: &str = "etcd";
+pub(crate) const CONFMAN_HTTP2: &str = "confman, HTTP/2";
+pub(crate) const ETCD: &str = "etcd";
 /// Label for the bare HTTP server, the baseline for reads.
-pub const BARE: &str = "bare axum";
+pub(crate) const BARE: &str = "bare axum";
 pub(super) const PUT: &str = "put";
 pub(super) const PUBLISH: &str = "submit, approve, publish";
 
 #[derive(Clone, Debug)]
-pub struct Row {
+pub(crate) struct Row {
     /// One of [`CONFMAN`], [`CONFMAN_HTTP2`], [`ETCD`] and [`BARE`].
     pub system: &'static str,
     pub operation: &'static str,
@@ -59,7 +59,7 @@ pub struct Report {
 
 impl Report {
     /// Adds `row`, merging it with an earlier round of the same measurement.
-    pub fn add(&mut self, row: Row) -> anyhow::Result<()> {
+    pub(crate) fn add(&mut self, row: Row) -> anyhow::Result<()> {
         self.rates.entry(row.key()).or_default().push(row.measured.per_second());
         if let Some(existing) = self.rows.iter_mut().find(|existing| existing.key() == row.key()) {
             return existing.measured.merge(&row.measured);
@@ -69,7 +69,7 @@ impl Report {
     }
 
     /// Records a system's memory use in one round.
-    pub fn record_memory(&mut self, memory: Memory) {
+    pub(crate) fn record_memory(&mut self, memory: Memory) {
         self.memory.entry(memory.system).or_default().push(memory);
     }
 
@@ -104,7 +104,7 @@ impl Report {
     }
 
     /// Confman's median throughput in the first measurement of `operation`.
-    pub fn per_second(&self, operation: &str) -> Option<f64> {
+    pub(crate) fn per_second(&self, operation: &str) -> Option<f64> {
         let mut rows = self.rows.iter().filter(|row| row.system == CONFMAN);
         rows.find(|row| row.operation == operation)
             .map(|row| self.median_rate(row))

@@ -19,7 +19,7 @@ use super::report::{median, table};
 use crate::harness::http::{Connection, get, post};
 use crate::harness::nodes::{LocalNodes, Options};
 use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
-use crate::harness::processes::workspace_binary;
+use confman_launcher::processes::workspace_binary;
 
 const CLIENTS: usize = 64;
 const READ_NAMESPACE: &str = "/shop";
@@ -110,8 +110,8 @@ async fn measure_round(options: &RolloutOptions, binary: &Path, dir: &Path) -> a
 
 pub(super) fn rollout_labels() -> Value {
     let stage = json!({"name": "canary", "readers": ["key:canary"], "soak": "1h"});
-    let safeguards = json!({"rollout": {"stages": [stage], "bake": "1h"}});
-    json!({"confman.io/safeguards": safeguards.to_string()})
+    let rollout_settings = json!({"rollout": {"stages": [stage], "bake": "1h"}});
+    json!({"confman.io/safeguards": rollout_settings.to_string()})
 }
 
 /// Returns an application's reads of one key per second: without a rollout, and while one withholds a change of that key.

@@ -14,7 +14,6 @@ use tokio::time::timeout;
 use super::Workload;
 use super::drive::Client as _;
 use super::http::{ConfmanClient, Operation, RequestGenerator};
-pub use crate::compat::load_watches::*;
 use crate::harness::nodes::{LocalNodes, Options};
 
 const MAX_CONCURRENT_OPENS: usize = 64;

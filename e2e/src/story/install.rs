@@ -12,7 +12,7 @@ use crate::harness::helm::{CONFMAN_CHART, CRDS_CHART, Helm};
 use crate::harness::images::{IMAGES, Replacement, pushed_image_replacements, role_subject, tag_with_digest};
 use crate::harness::kubectl::text_at;
 use crate::harness::kubernetes::Origin;
-use crate::harness::processes::workspace_binary;
+use confman_launcher::processes::workspace_binary;
 
 const CONFIG_NAMESPACES: [&str; 3] = ["teams", "payments", "shop"];
 

@@ -11,7 +11,7 @@ use super::publish::{approval_arguments, await_digest, request_manifest, review_
 use super::{APPROVER, CLUSTER, DemoContext, KEY, PATH, REQUESTER, STEP_TIMEOUT};
 use crate::harness::console::PollResult;
 use crate::harness::http::Connection;
-use crate::harness::processes::Process;
+use confman_launcher::processes::Process;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const READ_TIMEOUT: Duration = Duration::from_mins(1);

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::harness::console::{PollResult, format_duration};
 use crate::harness::kubectl::{check_condition, text_at};
-use crate::harness::processes::find_pids;
+use confman_launcher::processes::find_pids;
 
 const DIAGNOSTICS: &[&str] = &[ROLLOUT_STATUS, CONFIG_SETS, OPERATOR_LOGS, PODS];
 const QUEUE: &str = "checkout-queue";
@@ -27,7 +27,7 @@ const WORKLOADS: [(&str, &str); 4] = [
 ];
 
 /// The `operator-kills` steps of `make rollouts`; they need a serving cluster.
-pub const OPERATOR_KILL_STEPS: &[Step] = &[
+pub(crate) const OPERATOR_KILL_STEPS: &[Step] = &[
     Step {
         title: "A Deployment, a StatefulSet and a DaemonSet follow a canary",
         why: "Naming a workload in a stage does not restart it.",

@@ -9,10 +9,9 @@ use std::process::Command;
 use anyhow::Context as _;
 
 use super::NAMESPACE;
-pub use crate::compat::story_shell::*;
 use crate::harness::kubectl::{Kubectl, shell_quote};
 use crate::harness::kubernetes::Kubernetes;
-use crate::harness::processes::workspace_binary;
+use confman_launcher::processes::workspace_binary;
 
 /// The names under which `kubectl` finds the plugin and its completion helper.
 const PLUGIN_BINARIES: [&str; 2] = ["kubectl-confman", "kubectl_complete-confman"];
@@ -28,7 +27,7 @@ if [[ $- == *i* ]]; then
 fi
 ";
 
-pub fn rc_file(kubernetes: &Kubernetes) -> anyhow::Result<PathBuf> {
+pub(crate) fn rc_file(kubernetes: &Kubernetes) -> anyhow::Result<PathBuf> {
     Ok(kubernetes.dir()?.join("shell"))
 }
 

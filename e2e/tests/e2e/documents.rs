@@ -7,8 +7,8 @@ use std::process::Command;
 
 use anyhow::Context as _;
 use confman_api::{limits, openapi};
-use confman_e2e::harness::processes::workspace_binary;
 use confman_e2e::harness::repository_root;
+use confman_launcher::processes::workspace_binary;
 use serde_json::{Map, Value};
 
 const LIMITS_INTRODUCTION: &str = "\

@@ -9,8 +9,8 @@ use anyhow::Context as _;
 use confman_e2e::harness::kubectl::text_at;
 use confman_e2e::harness::nodes::{LocalNodes, Options};
 use confman_e2e::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
-use confman_e2e::harness::processes::Process;
 use confman_e2e::harness::repository_root;
+use confman_launcher::processes::Process;
 use confman_launcher::wait::eventually;
 use serde_json::{Map, Value, json};
 

@@ -1,6 +1,6 @@
 //! Tries what a new user types after `make run`: the examples of `--help`, and guesses.
 
-use confman_e2e::harness::processes::Process;
+use confman_launcher::processes::Process;
 use tempfile::TempDir;
 
 use crate::quickstart::{run_confirming_prompt, start_with_samples};

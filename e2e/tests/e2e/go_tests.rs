@@ -5,10 +5,10 @@ use std::process::{Command, Stdio};
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
-use confman_e2e::harness::processes::workspace_binary;
 use confman_e2e::harness::release::released_binaries;
 use confman_e2e::harness::repository_root;
 use confman_e2e::story;
+use confman_launcher::processes::workspace_binary;
 
 /// The tests that share one cluster.
 pub(crate) struct Suite<'a> {

@@ -7,8 +7,8 @@ use std::process::Command;
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
-use confman_e2e::harness::processes::workspace_binary;
 use confman_e2e::harness::repository_root;
+use confman_launcher::processes::workspace_binary;
 
 const USERS: [&str; 7] = ["admin", "platform", "ada", "bob", "cleo", "dan", "mallory"];
 

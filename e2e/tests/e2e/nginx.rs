@@ -5,9 +5,9 @@ use std::process::Command;
 
 use anyhow::Context as _;
 use confman_e2e::harness::nodes::{LocalNodes, Options};
-use confman_e2e::harness::processes::{Process, workspace_binary};
 use confman_e2e::harness::repository_root;
 use confman_launcher::ports::ReservedPort;
+use confman_launcher::processes::{Process, workspace_binary};
 use confman_launcher::wait::eventually;
 use serde_json::json;
 

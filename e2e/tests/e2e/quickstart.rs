@@ -7,8 +7,8 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use confman_e2e::harness::processes::{Process, workspace_binary};
 use confman_e2e::harness::repository_root;
+use confman_launcher::processes::{Process, workspace_binary};
 
 const BANNER_END: &str = "Ctrl-C stops it.";
 const START_TIMEOUT: Duration = Duration::from_mins(1);

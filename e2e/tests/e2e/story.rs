@@ -2,8 +2,8 @@
 
 use confman_e2e::harness::console::{Console, format_duration};
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
-use confman_e2e::harness::processes::{MemoryUsage, find_memory_usage};
 use confman_e2e::story;
+use confman_launcher::processes::{MemoryUsage, find_memory_usage};
 
 use crate::go_tests;
 

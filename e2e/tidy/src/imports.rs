@@ -1,8 +1,7 @@
-//! Checks imports: no cycle between sibling modules, no use of a compatibility alias, and no source included by path.
+//! Checks imports: no cycle between sibling modules, and no source included by path.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-pub use crate::compat::imports::*;
 use crate::source::{self, Module};
 use crate::{Finding, TrackedFile};
 
@@ -27,43 +26,13 @@ pub fn check_includes(files: &[TrackedFile]) -> Vec<Finding> {
         .collect()
 }
 
-/// Reports imports of the items that a `compat.rs` keeps under their released names.
-pub fn check_compat_unused(files: &[TrackedFile]) -> Vec<Finding> {
-    let sources = files.iter().filter(|file| file.has_extension("rs"));
-    let (compat, live): (Vec<_>, Vec<_>) = sources
-        .filter(|file| !file.path.starts_with("e2e/compatibility/"))
-        .map(|file| (file, source::tokenize(&file.text)))
-        .partition(|(file, _)| file.name() == "compat.rs");
-    let declared: BTreeSet<_> = live.iter().flat_map(|(_, tokens)| exported_names(tokens)).collect();
-    let aliases: BTreeSet<_> = (compat.iter().flat_map(|(_, tokens)| tokens.windows(2)))
-        .filter(|pair| matches!(pair[0], "as" | "mod") && !declared.contains(pair[1]))
-        .map(|pair| pair[1])
-        .collect();
-    let is_ours = |root: &str| matches!(root, "crate" | "super") || root.starts_with("confman_");
-    let mut findings = Vec::new();
-    for (file, tokens) in &live {
-        for path in paths_from(tokens, is_ours) {
-            // In `Type::member`, the member is no importable item.
-            let first_type = path.iter().position(|segment| segment.starts_with(char::is_uppercase));
-            let items = &path[..first_type.map_or(path.len(), |at| at + 1)];
-            if let Some(alias) = items.iter().find(|item| aliases.contains(*item))
-                && items.get(1) != Some(&"compat")
-            {
-                findings.push(Finding::new(&file.path, 0, format!("{alias} is an alias in compat.rs")));
-            }
-        }
-    }
-    findings
-}
-
 /// Reports the shortest import cycle through each module and its siblings, in the libraries and binaries among `roots`.
 ///
-/// Code under `#[cfg(test)]` is ignored, and so is `compat`, which only keeps released paths compiling.
+/// Code under `#[cfg(test)]` is ignored.
 pub fn check_cycles(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for root in roots.iter().filter(|root| root.contains("/src/")) {
-        let mut modules = source::modules(files, root, false);
-        modules.retain(|module| module.path.first() != Some(&"compat"));
+        let modules = source::modules(files, root, false);
         for parent in &modules {
             let graph = import_graph(parent, &modules);
             let mut reported = BTreeSet::new();
@@ -103,7 +72,7 @@ fn import_graph<'a>(parent: &Module<'a>, modules: &[Module<'a>]) -> Graph<'a> {
         let Some(child) = first_below(&module.path) else {
             continue;
         };
-        for path in paths_from(&module.tokens, |root| matches!(root, "crate" | "super")) {
+        for path in relative_paths(&module.tokens) {
             let provider = first_below(&absolute_path(&module.path, &path)).and_then(|name| providers.get(name));
             if let Some(provider) = provider.filter(|provider| **provider != child) {
                 graph.entry(child).or_default().insert(provider, module.file);
@@ -130,13 +99,13 @@ fn exported_names<'a>(tokens: &[&'a str]) -> Vec<&'a str> {
     names.collect()
 }
 
-/// Every path whose first segment satisfies `is_root`, in a `use` or inline.
-fn paths_from<'a>(mut tokens: &[&'a str], is_root: impl Fn(&str) -> bool) -> Vec<Vec<&'a str>> {
+/// Every path that starts with `crate` or `super`, in a `use` or inline.
+fn relative_paths<'a>(mut tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
     let mut found = Vec::new();
     loop {
         match tokens {
             [] => return found,
-            [root, "::", ..] if is_root(root) => {
+            ["crate" | "super", "::", ..] => {
                 let paths = expand_use_tree(&mut tokens, Vec::new());
                 found.extend(paths.into_iter().map(|(path, _)| path));
             }
@@ -217,15 +186,13 @@ mod tests {
 
     /// Checks a crate in which `a` imports `b`, and `b` and its child have the given source.
     fn findings(b: &str, child: &str) -> Vec<String> {
-        let root =
-            "mod a; mod b; mod c; mod compat; pub use a::{A as Renamed, inner::{self, *}}; pub use other::Foreign;";
+        let root = "mod a; mod b; mod c; pub use a::{A as Renamed, inner::{self, *}}; pub use other::Foreign;";
         let files = [
             TrackedFile::new("x/src/lib.rs", root),
             TrackedFile::new("x/src/a.rs", "use crate::b::B; pub mod inner { pub struct Globbed; }"),
             TrackedFile::new("x/src/b.rs", b),
             TrackedFile::new("x/src/b/child.rs", child),
             TrackedFile::new("x/src/c.rs", "use crate::a;"),
-            TrackedFile::new("x/src/compat.rs", "pub use crate::b::B as Old;"),
         ];
         let roots = BTreeSet::from(["x/src/lib.rs".to_owned()]);
         let found = check_cycles(&files, &roots);
@@ -258,13 +225,12 @@ mod tests {
     }
 
     #[test]
-    fn comments_tests_and_compat_are_ignored() {
+    fn comments_and_tests_are_ignored() {
         for b in [
             "/// [`crate::a`]\nconst S: &str = \"crate::a\";",
             "#[cfg(test)] mod child;",
             "#[cfg(test)] mod tests { fn f() {} use crate::a; }",
             "#[cfg(test)] fn f<T, U>() { crate::a::g() }",
-            "pub use crate::compat::*;",
             "mod inline { use super::a; }",
             "pub(crate) use crate::Foreign;",
         ] {
@@ -278,22 +244,6 @@ mod tests {
         let expected = ["import cycle: child (x/src/b/child.rs) -> other (x/src/b.rs) -> child"];
         assert_eq!(findings(b, "use crate::b::other::Other;"), expected);
         assert_eq!(findings(b, "use super::Parent;"), [""; 0]);
-    }
-
-    #[test]
-    fn import_of_compat_alias_is_found() {
-        for (text, expected) in [
-            ("use confman_x::{New, Old};", 1),
-            ("fn f() { crate::a::Old::new() }", 1),
-            ("use confman_x::old::New;", 1),
-            ("pub use crate::compat::old::*;", 0),
-            ("use other::Old; use crate::Age::Old;", 0),
-            ("struct Old; use crate::Old;", 0),
-        ] {
-            let compat = TrackedFile::new("x/src/compat.rs", "pub use crate::New as Old; pub mod old {}");
-            let files = [compat, TrackedFile::new("y/src/lib.rs", text)];
-            assert_eq!(check_compat_unused(&files).len(), expected, "{text}");
-        }
     }
 
     #[test]

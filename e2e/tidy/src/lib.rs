@@ -5,8 +5,6 @@
 //! Each check is a function from the tracked files to findings, so its tests can supply a violation as text.
 
 pub mod cited_tests;
-#[doc(hidden)]
-mod compat;
 pub mod dead_files;
 pub mod dependencies;
 pub mod formatting;
@@ -23,7 +21,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-pub use self::compat::root::*;
 use anyhow::Context as _;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,10 +3,6 @@
 
 use super::{Finding, TrackedFile};
 
-/// Unused; part of the API of release 0.1.0.
-#[doc(hidden)]
-pub const MOST_LINES: usize = 600;
-
 const VAGUE_NAMES: [&str; 8] = [
     "utils", "util", "helpers", "helper", "common", "manager", "misc", "stuff",
 ];

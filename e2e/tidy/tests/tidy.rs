@@ -78,12 +78,6 @@ fn workloads_copies_and_writes_have_one_place() -> anyhow::Result<()> {
     tidy::expect_none(single_places::check(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
-#[test]
-fn workspace_uses_no_compat_alias() -> anyhow::Result<()> {
-    let files = tidy::tracked_files(&tidy::repository_root())?;
-    tidy::expect_none(imports::check_compat_unused(&files))
-}
-
 /// `deny.toml` could only express this by listing every crate that may use tokio or hyper.
 #[test]
 fn core_has_no_io_runtime_dependency() -> anyhow::Result<()> {

@@ -19,7 +19,6 @@ static REPEATS: LazyLock<Mutex<Repeats>> = LazyLock::new(Mutex::default);
 
 /// What happened. Each event has its own limits, so that failed logins cannot crowd out reads of secrets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Event {
     /// The caller has no valid credential.
     Unauthenticated,

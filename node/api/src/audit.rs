@@ -26,7 +26,6 @@ pub use confman_core::audit::{
 pub use self::bookmark::{AuditBookmark, InvalidBookmark};
 pub use self::detail::AuditEventWithDetail;
 pub use self::values::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
-pub use crate::compat::audit::*;
 use crate::config::PositionView;
 use crate::diff::SettingsDiffView;
 use crate::tolerant;

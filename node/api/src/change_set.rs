@@ -13,9 +13,9 @@ use utoipa::ToSchema;
 
 use crate::diff::present;
 use crate::merge::ConflictedFile;
-use crate::terms::with_terms;
+use crate::publishing::with_options;
 
-with_terms! {
+with_options! {
     body:
     /// Submits a change set: one review publishes all of its keys or none. Give `changes`, `reverts` or `restoreTo`.
     #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]

@@ -34,7 +34,6 @@ pub use confman_core::proposal::Precondition;
 
 use crate::problem::Problem;
 
-pub use crate::compat::client::*;
 pub use activity::ActivityFilter;
 pub use audit::{AuditExport, AuditOrder, AuditQuery, AuditTail};
 pub use login::{Login, LoginKey, LoginProvider, Session};

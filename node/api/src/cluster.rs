@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use confman_core::cluster::StampKey;
-pub use confman_core::cluster::StampKey as StampKeySchema;
 use confman_core::ids::{ClusterId, Timestamp};
 use garde::Validate;
 use serde::{Deserialize, Serialize};

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-pub use crate::compat::config::*;
 use crate::version_failure::FailureView;
 
 /// One published value with its metadata.

@@ -1,6 +1,5 @@
 //! Encodes opaque pagination cursors. A cursor holds a position and a fingerprint that binds it to its query.
 
-pub use crate::compat::cursor::*;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-pub use crate::compat::history::*;
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
 pub use crate::version_failure::FailureView;

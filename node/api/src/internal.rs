@@ -70,7 +70,6 @@ pub use confman_core::publish_request::{
     Decision, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,
 };
 
-pub use crate::compat::internal::*;
 pub use crate::publish_request::PublishRequestView;
 
 /// The response to an accepted command: its outcome and the position of its log entry.

@@ -23,7 +23,6 @@
 #![warn(missing_docs)]
 
 #[cfg(all(feature = "client", feature = "listen"))]
-#[doc(hidden)]
 pub mod access_log;
 pub mod activity;
 pub mod api_keys;
@@ -35,8 +34,6 @@ pub mod change_set;
 pub mod client;
 pub mod cluster;
 pub mod comment;
-#[doc(hidden)]
-mod compat;
 pub mod config;
 pub mod cursor;
 pub mod delivery;
@@ -63,6 +60,7 @@ pub mod problem;
 pub mod projection;
 pub mod promotion;
 pub mod publish_request;
+mod publishing;
 pub mod readers;
 pub mod reading;
 mod request_object;
@@ -74,7 +72,6 @@ pub mod search;
 pub mod spring;
 pub mod target;
 pub mod temporary;
-mod terms;
 pub mod tolerant;
 pub mod validation;
 mod version_failure;
@@ -86,7 +83,7 @@ pub mod yaml;
 // Re-exported so that the operator and admission canonicalize and sign exactly as the state machine does.
 pub use confman_core::{
     access, base64_bytes, canonical_json, cluster_version, config_set, digest, ids, json, login, loosening, namespace,
-    ownership, principal, review_rules, safeguards, schema_text, setting_name, stamp, text, value, warning,
+    ownership, principal, review_rules, rollout_settings, schema_text, setting_name, stamp, text, value, warning,
 };
 // Re-exported so that every binary formats error chains in the same way.
 pub use confman_core::causes;

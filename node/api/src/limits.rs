@@ -11,8 +11,6 @@ use confman_core::publish_request::RequestSpec;
 use confman_core::schema::MAX_SCHEMA_BYTES_V2;
 use confman_core::value::ConfigValue;
 
-pub use crate::compat::limits::*;
-
 /// A named limit of the HTTP API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {

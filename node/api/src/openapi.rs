@@ -17,7 +17,6 @@ use utoipa::openapi::{
     Required, Schema, Type,
 };
 
-pub use crate::compat::openapi::*;
 use crate::limits;
 use crate::problem::ProblemType;
 use crate::readers::Protocol;

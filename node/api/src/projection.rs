@@ -16,7 +16,6 @@ use crate::deploy::FileContent;
 use crate::namespaces::FreezeView;
 use crate::publish_request::ObjectView;
 
-pub use crate::compat::projection::*;
 pub use confman_core::proposal::FailedRollout;
 
 /// The file format of a projection.

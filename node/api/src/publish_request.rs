@@ -28,19 +28,17 @@ use crate::diff::{DiffView, SettingsDiffView, present};
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::erasure::RequestErasureView;
 use crate::names::{object_name, request_name};
+use crate::publishing::with_options;
 pub use crate::request_object::ObjectView;
 use crate::temporary::TemporaryView;
-use crate::terms::with_terms;
-pub use confman_core::warning::Warning as WarningSchema;
 
 // Re-exported for admission and clients: the content that stamps and approvals are bound to.
-pub use crate::compat::publish_request::*;
 pub use confman_core::publish_request::{
     GovernanceChange, KeyChange, KeyChangeContent, PublishingOptions, Requirements, change_set_digest, content_digest,
     spec_digest,
 };
 
-with_terms! {
+with_options! {
     view:
     /// A publish request: a proposed change with its state and history.
     #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -131,7 +129,7 @@ with_terms! {
         #[serde(default)]
         pub sensitive: bool,
     }
-    after_terms {
+    after_options {
         /// End of the undo window, once the request is published.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>, format = DateTime)]
@@ -166,7 +164,7 @@ with_terms! {
         /// Likely mistakes, checked against the current values while the request is open: at most 50.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub warnings: Vec<Warning>,
-        /// The paths of terms and changes that come from a newer release, as [`Self::decode`] found them. A tool that
+        /// The paths of options and changes that come from a newer release, as [`Self::decode`] found them. A tool that
         /// shows requests to reviewers must not approve one that has any.
         #[serde(skip)]
         pub unknown_content: BTreeSet<String>,
@@ -549,14 +547,14 @@ impl PublishRequestItem {
             approvers: all_approvers(request),
             published_version: request.published_version,
             keys: request.is_change_set().then(|| request.effective_changes().count()),
-            undo_window: request.terms.undo_window,
-            urgent: request.terms.urgent,
+            undo_window: request.options.undo_window,
+            urgent: request.options.urgent,
             temporary: TemporaryView::from_request(request),
             undone: request.undone.is_some(),
             recovers_admins: request.is_admin_recovery(),
             approvals: None,
             outdated: false,
-            publish_at: request.terms.publish_at,
+            publish_at: request.options.publish_at,
             waiting: None,
             undo_until: None,
             changed_keys: Vec::new(),
@@ -566,7 +564,7 @@ impl PublishRequestItem {
     }
 }
 
-with_terms! {
+with_options! {
     body:
     /// Submits a change of one key. A `Put` without a value publishes the key's draft.
     #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
@@ -768,7 +766,7 @@ impl PublishRequestView {
 
     /// Decodes a response, and fills in `unknown_content`.
     pub fn decode(json: &[u8]) -> serde_json::Result<Self> {
-        // These members report on a request. Any other may be a term, since terms are top-level members.
+        // These members report on a request. Any other may be an option, since options are top-level members.
         const REPORTS: [&str; 11] = [
             "actions",
             "delivery",
@@ -838,7 +836,7 @@ impl PublishRequestView {
             is_sensitive: _,
             waits_for_publisher: _,
             key_states: _,
-            terms,
+            options,
             is_held: _,
             undone,
             inheritance: _,
@@ -884,13 +882,13 @@ impl PublishRequestView {
             revised_by,
             sensitive,
 
-            undo_window: terms.undo_window,
-            auto_undo: terms.auto_undo,
-            publish_at: terms.publish_at,
-            urgent: terms.urgent,
-            expires_after: terms.expires_after,
-            standby: terms.standby,
-            available_for: terms.available_for,
+            undo_window: options.undo_window,
+            auto_undo: options.auto_undo,
+            publish_at: options.publish_at,
+            urgent: options.urgent,
+            expires_after: options.expires_after,
+            standby: options.standby,
+            available_for: options.available_for,
 
             temporary,
             erasure,

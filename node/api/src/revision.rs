@@ -57,7 +57,8 @@ pub struct RevisionDiffView {
     /// True if the caller has reviewed it or commented on it.
     pub seen: bool,
     /// True if the publishing options differ, such as `publishAt`.
-    pub terms_changed: bool,
+    #[serde(rename = "termsChanged")]
+    pub options_changed: bool,
     /// The keys that differ.
     pub keys: Vec<KeyDiffView>,
 }

@@ -9,7 +9,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, StandbyName, Timestamp};
 pub use confman_core::proposal::{MoveRollout, RolloutOutcome, RolloutResult, RolloutStep};
 pub use confman_core::rollout::{SelectedPod, direct_write_index};
-use confman_core::safeguards::RolloutScope;
+use confman_core::rollout_settings::RolloutScope;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

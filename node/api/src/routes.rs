@@ -69,7 +69,7 @@ pub enum Access {
     /// Any credential that the cluster accepts, or none if it allows anonymous reads.
     Known,
     /// Only the operator, identified by its client certificate.
-    Courier,
+    Operator,
 }
 
 /// One row of the route table.
@@ -322,34 +322,34 @@ routes! {
     Ready: Public Get "/health/ready", Open, "Readiness probe", READINESS_PARAMS,
         success: Success::Json("the node is ready", &["HealthView"]);
     Metrics: Metrics Get "/metrics", Open, "Metrics in the text format of Prometheus", NONE;
-    InternalStatus: Internal Get "/internal/v1/status", Courier, "Reports this node's view of the cluster", NONE;
-    Initialise: Internal Post "/internal/v1/initialise", Courier, "Bootstraps the cluster, once", NONE;
-    ChangeMembers: Internal Post "/internal/v1/membership", Courier, "Adds or removes a member of the cluster", NONE;
-    MoveLeader: Internal Post "/internal/v1/transfer-leader", Courier, "Transfers leadership to another node", NONE;
-    BeginBackup: Internal Post "/internal/v1/backup", Courier, "Starts a backup on this node", NONE;
-    RegisterStampKey: Internal Post "/internal/v1/stamp-keys", Courier, "Adds a stamp key", NONE;
-    RetireStampKey: Internal Post "/internal/v1/stamp-keys:retire", Courier, "Retires a stamp key", NONE;
-    StampKeys: Internal Get "/internal/v1/stamp-keys", Courier, "Lists the stamp keys", NONE;
-    GovernCluster: Internal Put "/internal/v1/governance", Courier, "Changes the cluster-wide governance", NONE;
-    ClusterStanding: Internal Get "/internal/v1/governance", Courier, "Reads the cluster-wide governance", NONE;
-    DeclareNamespace: Internal Put "/internal/v1/namespaces", Courier, "Creates or updates a namespace", NONE;
-    Namespaces: Internal Get "/internal/v1/namespaces", Courier, "Lists all namespaces, or those of one object",
+    InternalStatus: Internal Get "/internal/v1/status", Operator, "Reports this node's view of the cluster", NONE;
+    Initialise: Internal Post "/internal/v1/initialise", Operator, "Bootstraps the cluster, once", NONE;
+    ChangeMembers: Internal Post "/internal/v1/membership", Operator, "Adds or removes a member of the cluster", NONE;
+    MoveLeader: Internal Post "/internal/v1/transfer-leader", Operator, "Transfers leadership to another node", NONE;
+    BeginBackup: Internal Post "/internal/v1/backup", Operator, "Starts a backup on this node", NONE;
+    RegisterStampKey: Internal Post "/internal/v1/stamp-keys", Operator, "Adds a stamp key", NONE;
+    RetireStampKey: Internal Post "/internal/v1/stamp-keys:retire", Operator, "Retires a stamp key", NONE;
+    StampKeys: Internal Get "/internal/v1/stamp-keys", Operator, "Lists the stamp keys", NONE;
+    GovernCluster: Internal Put "/internal/v1/governance", Operator, "Changes the cluster-wide governance", NONE;
+    ClusterStanding: Internal Get "/internal/v1/governance", Operator, "Reads the cluster-wide governance", NONE;
+    DeclareNamespace: Internal Put "/internal/v1/namespaces", Operator, "Creates or updates a namespace", NONE;
+    Namespaces: Internal Get "/internal/v1/namespaces", Operator, "Lists all namespaces, or those of one object",
         NAMESPACES_BY_OBJECT_PARAMS;
-    NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Courier, "Reads a namespace's status", NAMESPACE_STATUS_PARAMS;
-    CompareValues: Internal Post "/internal/v1/compare", Courier, "Lists the live values whose digests differ", NONE;
-    ManagedKeys: Internal Get "/internal/v1/managed-keys", Courier,
+    NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Operator, "Reads a namespace's status", NAMESPACE_STATUS_PARAMS;
+    CompareValues: Internal Post "/internal/v1/compare", Operator, "Lists the live values whose digests differ", NONE;
+    ManagedKeys: Internal Get "/internal/v1/managed-keys", Operator,
         "Lists the keys that each `ConfigSet` of a namespace manages", NAMESPACE_STATUS_PARAMS;
-    RecordManagedKeys: Internal Put "/internal/v1/managed-keys", Courier, "Records the keys that a `ConfigSet` manages", NONE;
-    Projection: Internal Get "/internal/v1/projection", Courier,
+    RecordManagedKeys: Internal Put "/internal/v1/managed-keys", Operator, "Records the keys that a `ConfigSet` manages", NONE;
+    Projection: Internal Get "/internal/v1/projection", Operator,
         "Reads the published values of a projected namespace, as files", PROJECTION_PARAMS;
-    Publications: Internal Get "/internal/v1/publications", Courier,
+    Publications: Internal Get "/internal/v1/publications", Operator,
         "Lists the log entries that changed a projection's content", PUBLICATIONS_PARAMS;
-    Follow: Internal Get "/internal/v1/watch", Courier, "Streams every change of the cluster, without values", NONE;
-    ReleaseNamespace: Internal Post "/internal/v1/namespaces:release", Courier, "Releases a namespace's claim", NONE;
-    SubmitRequest: Internal Post "/internal/v1/publish-requests", Courier, "Submits a publish request", NONE;
-    PublishRequests: Internal Get "/internal/v1/publish-requests", Courier, "Lists publish requests by state", REQUESTS_BY_STATE_PARAMS;
-    PublishRequest: Internal Get "/internal/v1/publish-requests/{id}", Courier, "Reads one publish request", NONE;
-    ActOnRequest: Internal Post "/internal/v1/publish-requests/{id}", Courier,
+    Follow: Internal Get "/internal/v1/watch", Operator, "Streams every change of the cluster, without values", NONE;
+    ReleaseNamespace: Internal Post "/internal/v1/namespaces:release", Operator, "Releases a namespace's claim", NONE;
+    SubmitRequest: Internal Post "/internal/v1/publish-requests", Operator, "Submits a publish request", NONE;
+    PublishRequests: Internal Get "/internal/v1/publish-requests", Operator, "Lists publish requests by state", REQUESTS_BY_STATE_PARAMS;
+    PublishRequest: Internal Get "/internal/v1/publish-requests/{id}", Operator, "Reads one publish request", NONE;
+    ActOnRequest: Internal Post "/internal/v1/publish-requests/{id}", Operator,
         "Relays a review (`{id}:review`) or a withdrawal (`{id}:withdraw`), or reports a failed rollout (`{id}:undo`)", NONE;
     AddComment: Public Post "/api/v1/publish-requests/{id}/comments", Known, "Comments on a publish request", NONE,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["CommentBody"]),
@@ -417,16 +417,16 @@ routes! {
     DecideRollout: Public Post "/api/v1/rollouts/{*path}", Known, "Promotes or aborts a rollout", NONE,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RolloutDecisionBody"]),
         success: Success::Json("the rollout", &["RolloutView"]);
-    RolloutState: Internal Get "/internal/v1/rollout", Courier, "Reads a namespace's rollout",
+    RolloutState: Internal Get "/internal/v1/rollout", Operator, "Reads a namespace's rollout",
         NAMESPACE_STATUS_PARAMS;
-    MoveRollout: Internal Post "/internal/v1/rollout", Courier, "Takes the next step of a rollout", NONE;
-    LeaveService: Internal Post "/internal/v1/leave-service", Courier, "Makes a cut-off node unready for a while", NONE;
-    ReportFailedDeploys: Internal Put "/internal/v1/failed-deploys", Courier, "Reports the failed deploys", NONE;
-    ObserveRollout: Internal Put "/internal/v1/rollout-observation", Courier, "Reports a rollout's pods and checks",
+    MoveRollout: Internal Post "/internal/v1/rollout", Operator, "Takes the next step of a rollout", NONE;
+    LeaveService: Internal Post "/internal/v1/leave-service", Operator, "Makes a cut-off node unready for a while", NONE;
+    ReportFailedDeploys: Internal Put "/internal/v1/failed-deploys", Operator, "Reports the failed deploys", NONE;
+    ObserveRollout: Internal Put "/internal/v1/rollout-observation", Operator, "Reports a rollout's pods and checks",
         NAMESPACE_STATUS_PARAMS;
-    PublishDeploy: Internal Post "/internal/v1/deploys", Courier, "Publishes a deploy without review", NONE;
-    ReadDeploy: Internal Get "/internal/v1/deploys", Courier, "Reads how far a deploy has come", parameters::DEPLOY_PARAMS;
-    WithdrawDeploy: Internal Post "/internal/v1/deploys:withdraw", Courier, "Takes back a deploy that is rolling out", NONE;
+    PublishDeploy: Internal Post "/internal/v1/deploys", Operator, "Publishes a deploy without review", NONE;
+    ReadDeploy: Internal Get "/internal/v1/deploys", Operator, "Reads how far a deploy has come", parameters::DEPLOY_PARAMS;
+    WithdrawDeploy: Internal Post "/internal/v1/deploys:withdraw", Operator, "Takes back a deploy that is rolling out", NONE;
     AdmitDeploy: Public Post "/api/v1/admission/deploys", Open,
         "Tells admission whether the rules allow a deploy; answers 401 without its stamp, and stores nothing", NONE,
         body: BodyKind::Json(&[]);
@@ -453,7 +453,7 @@ mod tests {
     fn operator_routes_are_exactly_internal_port_routes() {
         for row in ROUTES {
             let is_internal = row.port == Port::Internal;
-            assert_eq!(is_internal, row.access == Access::Courier, "{:?}", row.id);
+            assert_eq!(is_internal, row.access == Access::Operator, "{:?}", row.id);
         }
     }
 }

@@ -2,9 +2,8 @@
 
 #![allow(clippy::result_large_err, reason = "a problem is the final response to a request")]
 
-use std::collections::BTreeMap;
-
 use confman_core::ids::NamespacePath;
+use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -41,7 +40,8 @@ pub struct SpringPropertySource {
     /// Name of the source, which identifies its namespace or file.
     pub name: String,
     /// The properties, by name. Each value is a string, number or boolean.
-    pub source: BTreeMap<String, serde_json::Value>,
+    #[schema(value_type = BTreeMap<String, serde_json::Value>)]
+    pub source: IndexMap<String, serde_json::Value>,
 }
 
 /// A parsed request path: `{root}/{application}/{profiles}[/{label}]`.

@@ -8,7 +8,6 @@ use std::borrow::Cow;
 use confman_core::ids::{ConfigKey, IdError, NamespacePath, RequestId};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-pub use crate::compat::target::*;
 use crate::limits;
 use crate::problem::{Problem, ProblemType};
 

@@ -46,9 +46,9 @@ impl TemporaryView {
     /// Returns `None` for a request whose values stay.
     pub fn from_request(request: &PublishRequest) -> Option<Self> {
         Some(Self {
-            duration: request.terms.expires_after?,
+            duration: request.options.expires_after?,
             expires_at: request.expires_at(),
-            standby: request.terms.standby,
+            standby: request.options.standby,
             available_until: request.available_until(),
             activation: request.last_activation().cloned(),
             activates: request.activates().cloned(),

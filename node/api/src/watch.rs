@@ -13,7 +13,6 @@ use utoipa::ToSchema;
 
 use crate::diff::present;
 
-pub use crate::compat::watch::*;
 pub use confman_core::audit::AuditAction;
 
 /// Media type of a stream (HTML Living Standard, section 9.2, server-sent events).

@@ -7,7 +7,6 @@ use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-pub use crate::compat::webhook::*;
 pub use confman_core::webhook::{
     AddressClass, Network, SecretSource, TargetName, WebhookError, WebhookEvent, WebhookFormat, WebhookHeaders,
     WebhookHost, WebhookTarget, WebhookUrl, classify_address,

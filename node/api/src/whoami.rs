@@ -66,7 +66,8 @@ pub enum CredentialKind {
     /// A client certificate in the TLS handshake.
     ClientCertificate,
     /// The operator's client certificate.
-    Courier,
+    #[serde(rename = "courier")]
+    Operator,
     /// No credential: an anonymous caller, which is possible if the cluster allows anonymous reads.
     Nothing,
     /// A value from a newer node. Only clients produce it.

@@ -7,7 +7,6 @@
 
 use std::fmt::Write as _;
 
-pub use crate::compat::yaml::*;
 use confman_core::json::{Json, JsonNode};
 
 /// Longest key, in bytes after quoting, that is written as `key: value`. Longer keys use the explicit `? key` form,

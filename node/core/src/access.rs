@@ -46,7 +46,7 @@ pub enum Action {
 impl Action {
     pub const ALL: [Self; 9] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    pub const fn minimum_role(self) -> Role {
+    pub(crate) const fn minimum_role(self) -> Role {
         match self {
             Self::ReadPublished => Role::Viewer,
             Self::ReadDrafts | Self::EditDraft | Self::Submit => Role::Editor,

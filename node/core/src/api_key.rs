@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::compat::api_key::*;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::principal::Principal;

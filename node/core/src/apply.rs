@@ -43,7 +43,6 @@ pub use deletion_obstacles::list_deletion_obstacles;
 pub use permission::check_review_permission;
 pub use request_status::{outdated_reason, undoable_until};
 
-pub use crate::compat::apply::*;
 use crate::ids::LogPosition;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::Proposal;

@@ -23,7 +23,6 @@ pub(crate) use self::detail::step_text;
 pub use self::kind::AuditKind;
 pub use self::opaque::OpaqueEvent;
 pub use self::sentence::StoredSentence;
-pub use crate::compat::audit::*;
 
 /// The action of an audit event. The serialized name is stable and part of the hash; [`AuditKind`] is more specific.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -221,7 +220,8 @@ pub struct AuditWorkflow {
     // An input of `digest`.
     #[serde(default, skip_serializing_if = "PublishingOptions::is_empty")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Object>))]
-    pub terms: PublishingOptions,
+    #[serde(rename = "terms")]
+    pub options: PublishingOptions,
     /// In a `request.approved` event by `user:system:confman-node`: one verified pull request behind the request. The
     /// pull requests of one log entry replace those of earlier entries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -358,7 +358,8 @@ impl AuditEvent {
     /// governance, waits for objections instead.
     pub fn is_of_unreviewed_request(&self) -> bool {
         self.workflow.as_ref().is_some_and(|workflow| {
-            let recovers_admins = workflow.operation == Some(Operation::Govern) && workflow.terms.publish_at.is_some();
+            let recovers_admins =
+                workflow.operation == Some(Operation::Govern) && workflow.options.publish_at.is_some();
             workflow.required_approvals == Some(0) && !recovers_admins
         })
     }

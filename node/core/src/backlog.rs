@@ -26,7 +26,7 @@ pub const MAX_STANDBY_CHANGES: usize = 1_000;
 impl PublishRequest {
     /// What this request counts towards [`MAX_TEMPORARY_VALUES`], from its submission until it ends.
     pub fn temporary_value_count(&self) -> usize {
-        let is_temporary = self.terms.expires_after.is_some() && !self.is_standby() && self.activates().is_none();
+        let is_temporary = self.options.expires_after.is_some() && !self.is_standby() && self.activates().is_none();
         if is_temporary && (!self.state.is_final() || self.awaits_expiry()) {
             self.effective_changes().count()
         } else {
@@ -104,12 +104,12 @@ fn check_submission<V: Snapshot>(
     path: &NamespacePath,
     spec: &RequestSpec,
 ) -> Result<Option<String>, V::Error> {
-    let is_standby = spec.terms.standby.is_some();
+    let is_standby = spec.options.standby.is_some();
     let cause = if is_standby {
         describe_full_standby(view, path)?
-    } else if spec.terms.urgent {
+    } else if spec.options.urgent {
         None
-    } else if spec.terms.expires_after.is_some() {
+    } else if spec.options.expires_after.is_some() {
         describe_full_temporary(view, path)?
     } else {
         describe_full_queue(view, path)
@@ -175,10 +175,10 @@ fn replaces_open_request<V: Snapshot>(view: &V, spec: &RequestSpec) -> Result<bo
     let Some(amended) = amended.filter(|request| !request.state.is_final()) else {
         return Ok(false);
     };
-    if spec.terms.standby.is_some() {
+    if spec.options.standby.is_some() {
         return Ok(amended.is_standby());
     }
-    Ok(!amended.is_standby() && amended.terms.expires_after.is_some() == spec.terms.expires_after.is_some())
+    Ok(!amended.is_standby() && amended.options.expires_after.is_some() == spec.options.expires_after.is_some())
 }
 
 /// Whether one of `values` changes a key that has failed in any rollout. A deletion, rollback or draft has no value.

@@ -77,7 +77,7 @@ pub struct ClusterGovernance {
 }
 
 impl ClusterGovernance {
-    pub const MAX_ROOT_ADMINS: usize = 64;
+    pub(crate) const MAX_ROOT_ADMINS: usize = 64;
 
     /// The governance that currently applies, read from the cluster record and the `root` namespace.
     pub fn in_force(cluster: &ClusterRecord, root: &ConfigNamespace) -> Self {

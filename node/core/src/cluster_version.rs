@@ -9,7 +9,6 @@ mod tests;
 /// A set of commands or rules that applies from one cluster version on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(test, derive(strum::VariantArray))]
-#[non_exhaustive]
 pub enum Feature {
     /// A schema can refer to stored schemas.
     SchemaReferences,
@@ -240,7 +239,6 @@ impl BindingVersion {
 }
 
 pub const EFFECTIVE_VIEWS_VERSION: u16 = Feature::EffectiveViews.version();
-pub const REVIEW_RULES_VERSION: u16 = Feature::ReviewRules.version();
 pub const COMPOSABLE_SETTINGS_VERSION: u16 = Feature::ComposableSettings.version();
 pub const CURRENT_RULES_VERSION: u16 = Feature::CurrentRules.version();
 pub const STAGED_READS_VERSION: u16 = Feature::StagedReads.version();

@@ -6,11 +6,10 @@
 //! A `ConfigSet` lists all of its values, so an edit also requests whatever earlier, unpublished edits have changed. If
 //! Ada changes one key and Bob changes another before hers is published, Bob's request contains both, and Ada is a
 //! *contributor* who cannot approve it. If Bob sets her key back, she no longer is; `ReplacedValues` records what is
-//! needed to tell. `terms` are the publishing options.
+//! needed to tell.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use crate::compat::config_set::*;
 use crate::ids::{ConfigKey, Timestamp};
 use crate::publish_request::{PublishingOptions, RequestSpec};
 use crate::setting_name::{to_shown, to_stored};
@@ -32,7 +31,7 @@ pub type ReplacedValues = BTreeMap<String, BTreeMap<String, String>>;
 /// A `ConfigSet` that is being written.
 pub struct NewConfigSet<'a> {
     pub values: KeyValues,
-    pub terms: PublishingOptions,
+    pub options: PublishingOptions,
     pub prune: bool,
     pub reason: Option<&'a str>,
     pub on_behalf_of: &'a [String],
@@ -40,11 +39,11 @@ pub struct NewConfigSet<'a> {
     pub resubmit: Option<&'a str>,
 }
 
-/// The `ConfigSet` that a write replaces. Its values and terms are `None` if they are invalid.
+/// The `ConfigSet` that a write replaces. Its values and options are `None` if they are invalid.
 pub struct StoredConfigSet<'a> {
     pub name: &'a str,
     pub values: Option<KeyValues>,
-    pub terms: Option<PublishingOptions>,
+    pub options: Option<PublishingOptions>,
     pub prune: bool,
     pub resubmit: Option<&'a str>,
     pub last_edit: Option<StoredEdit<'a>>,
@@ -58,8 +57,8 @@ pub struct StoredEdit<'a> {
     pub contributors: &'a [String],
     pub replaced: &'a ReplacedValues,
     pub deletes: &'a [String],
-    /// The edit's terms, or `None` if they are invalid.
-    pub terms: Option<PublishingOptions>,
+    /// The edit's options, or `None` if they are invalid.
+    pub options: Option<PublishingOptions>,
 }
 
 /// What the operator last reported about a `ConfigSet`.
@@ -95,7 +94,7 @@ pub struct NewEdit {
     /// The authors besides the user who writes the edit. Like that user, they cannot approve it.
     pub contributors: Vec<String>,
     pub replaced: ReplacedValues,
-    pub terms: PublishingOptions,
+    pub options: PublishingOptions,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -133,7 +132,7 @@ impl StoredConfigSet<'_> {
 
     /// The keys that writing `new` changes, as in [`ReplacedValues`]. `None` if the write does something else.
     fn replaced_by(&self, new: &NewConfigSet<'_>) -> Option<BTreeMap<String, String>> {
-        let has_same_options = self.terms == Some(new.terms) && self.prune == new.prune;
+        let has_same_options = self.options == Some(new.options) && self.prune == new.prune;
         let old = self.values.as_ref().filter(|_| has_same_options)?;
         let mut replaced = BTreeMap::new();
         let keys = old.keys().chain(new.values.keys());
@@ -163,12 +162,12 @@ impl StoredConfigSet<'_> {
         let replaces_open_request = self.open_edit().is_some_and(|open| {
             // An author who is new in `onBehalfOf` could still approve the open request, so it must be replaced.
             let is_known = |name| self.unpublished_authors().any(|author| author == name);
-            // Compare the specs too, because an edit's terms change by themselves once `publishAt` passes.
-            let changes_terms = self.terms != Some(new.terms) && open.terms != Some(edit.terms);
-            changes_terms || !new.on_behalf_of.iter().all(is_known)
+            // Compare the specs too, because an edit's options change by themselves once `publishAt` passes.
+            let changes_options = self.options != Some(new.options) && open.options != Some(edit.options);
+            changes_options || !new.on_behalf_of.iter().all(is_known)
         });
         let becomes_permanent =
-            self.terms.is_some_and(|it| it.expires_after.is_some()) && new.terms.expires_after.is_none();
+            self.options.is_some_and(|it| it.expires_after.is_some()) && new.options.expires_after.is_none();
         // The same values still need a request if they stop being temporary, if a change of `prune` alters what is
         // deleted, if the author asks for one, or if the open request must be replaced.
         self.values.as_ref() == Some(&new.values)
@@ -197,7 +196,7 @@ pub fn classify_write(
         .filter(|name| *name != username)
         .collect();
     let edit = NewEdit {
-        terms: new.terms.without_past_schedule(now),
+        options: new.options.without_past_schedule(now),
         deletes,
         reason: request_reason(stored, new),
         contributors: others.into_iter().cloned().collect(),

@@ -15,9 +15,9 @@ pub struct Delegations(BTreeMap<String, BTreeSet<NamespacePath>>);
 
 impl Delegations {
     /// Maximum Kubernetes namespaces with a delegation. Before cluster version 9, the limit is 256.
-    pub const MAX_KUBERNETES_NAMESPACES: usize = 4096;
+    pub(crate) const MAX_KUBERNETES_NAMESPACES: usize = 4096;
     /// Maximum paths delegated to one Kubernetes namespace.
-    pub const MAX_PATHS: usize = 64;
+    pub(crate) const MAX_PATHS: usize = 64;
 
     pub fn iter(&self) -> impl Iterator<Item = (&String, &BTreeSet<NamespacePath>)> {
         self.0.iter()
@@ -31,11 +31,6 @@ impl Delegations {
     /// descendants.
     pub fn allows(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
         !path.is_root() && self.covers(kubernetes_namespace, path)
-    }
-
-    /// Describes each delegation in `self` that `others` does not cover.
-    pub fn describe_additions<'a>(&'a self, others: &'a Self) -> impl Iterator<Item = String> + 'a {
-        self.additions(others).map(String::from)
     }
 
     pub(crate) fn additions<'a>(&'a self, others: &'a Self) -> impl Iterator<Item = StoredText> + 'a {

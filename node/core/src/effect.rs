@@ -73,8 +73,15 @@ impl<'a> Edit<'a> {
             Self::Values(values) => values.as_slice(),
             Self::Final(..) | Self::Settings(_) | Self::Create => &[],
         };
-        values.iter().filter_map(|(key, value)| Some((*key, (*value)?)))
+        new_values(values)
     }
+}
+
+/// Leaves out the deletions among `values`.
+pub(crate) fn new_values<'a>(
+    values: &[(&'a ConfigKey, Option<&'a ConfigValue>)],
+) -> impl Iterator<Item = (&'a ConfigKey, &'a ConfigValue)> {
+    values.iter().filter_map(|(key, value)| Some((*key, (*value)?)))
 }
 
 /// An effective value, as descendants inherit it.

@@ -6,7 +6,6 @@
 
 use std::iter::Peekable;
 
-pub use crate::compat::effective::*;
 use crate::ids::ConfigKey;
 
 /// A live key that a namespace stores itself.

@@ -87,10 +87,10 @@ impl ConfigEntry {
 }
 
 impl EntryMeta {
-    pub const MAX_DESCRIPTION_BYTES: usize = 2048;
-    pub const MAX_TAGS: usize = 32;
-    pub const MAX_TAG_BYTES: usize = 63;
-    pub const MAX_PINS: usize = 64;
+    pub(crate) const MAX_DESCRIPTION_BYTES: usize = 2048;
+    pub(crate) const MAX_TAGS: usize = 32;
+    pub(crate) const MAX_TAG_BYTES: usize = 63;
+    pub(crate) const MAX_PINS: usize = 64;
 }
 
 /// An unpublished value, visible to editors. A key has at most one draft, which may violate the schema.
@@ -117,7 +117,7 @@ pub struct Draft {
 }
 
 impl Draft {
-    pub const MAX_CONTRIBUTORS: usize = 64;
+    pub(crate) const MAX_CONTRIBUTORS: usize = 64;
 
     /// The value to publish; `None` for a deletion.
     pub fn new_value(&self) -> Option<&ConfigValue> {

@@ -123,7 +123,7 @@ impl Part {
 }
 
 impl ErasureTarget {
-    pub const fn is_place(&self) -> bool {
+    pub(crate) const fn is_place(&self) -> bool {
         matches!(self, Self::Place { .. })
     }
 
@@ -192,7 +192,7 @@ pub(crate) fn looks_like_marker(text: &str) -> bool {
 }
 
 impl Erasure {
-    pub const MAX_TARGETS: usize = 32;
+    pub(crate) const MAX_TARGETS: usize = 32;
     /// The limit if every target is a place.
     pub const MAX_PLACES: usize = 256;
 

@@ -78,7 +78,7 @@ impl PublishRequest {
     /// Like [`Self::current_hold`], as if the request were not urgent.
     pub fn hold<'a>(&self, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Hold<'a>> {
         let lineage = if self.spec().is_some() { lineage } else { &[] };
-        Hold::find(self.terms.publish_at, lineage, now)
+        Hold::find(self.options.publish_at, lineage, now)
     }
 
     /// The hold on this request in its own namespace at `now`. A freeze there does not hold back a governance request,
@@ -89,7 +89,7 @@ impl PublishRequest {
         identity: &Identity,
         now: Timestamp,
     ) -> Option<Hold<'a>> {
-        let later = self.terms.publish_at.filter(|time| *time > now);
+        let later = self.options.publish_at.filter(|time| *time > now);
         let frozen = self
             .spec()
             .and_then(|_| self.freeze(lineage, identity, later.unwrap_or(now)));
@@ -103,7 +103,7 @@ impl PublishRequest {
         identity: &Identity,
         time: Timestamp,
     ) -> Option<Hold<'a>> {
-        let passes = |frozen| self.terms.urgent && could_lift_freeze(self, frozen, identity);
+        let passes = |frozen| self.options.urgent && could_lift_freeze(self, frozen, identity);
         let binding = frozen_lineages(lineage, time).filter_map(|(frozen, hold)| (!passes(frozen)).then_some(hold));
         binding.max_by_key(|hold| (hold.until().is_none(), hold.until()))
     }

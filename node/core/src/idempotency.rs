@@ -108,7 +108,7 @@ pub struct IdempotencyRecord {
 }
 
 impl IdempotencyRecord {
-    pub const TTL_MS: i64 = 24 * 60 * 60 * 1000;
+    pub(crate) const TTL_MS: i64 = 24 * 60 * 60 * 1000;
 }
 
 pub fn key_digest(principal: &Principal, key: &IdempotencyKey) -> Digest {

@@ -17,7 +17,6 @@ use serde::{Deserialize, Serialize};
 use crate::cluster_version::Feature;
 use crate::principal::Principal;
 
-pub use crate::compat::identity::*;
 pub use certificates::{is_spiffe_subject, spiffe_subject};
 pub use forge::{Forge, ForgeKind};
 pub(crate) use names::has_timestamped_session;
@@ -262,17 +261,17 @@ impl Default for HumanPatterns {
 }
 
 impl Identity {
-    pub const MAX_ISSUERS: usize = 16;
-    pub const MAX_FORGES: usize = 8;
-    pub const MAX_ALIASES: usize = 4096;
+    pub(crate) const MAX_ISSUERS: usize = 16;
+    pub(crate) const MAX_FORGES: usize = 8;
+    pub(crate) const MAX_ALIASES: usize = 4096;
     /// Maximum patterns in `aws_roles` and in each list of [`HumanPatterns`].
-    pub const MAX_PATTERNS: usize = 64;
+    pub(crate) const MAX_PATTERNS: usize = 64;
     /// Maximum size of one pattern, audience or claim name.
-    pub const MAX_TEXT_BYTES: usize = 256;
-    pub const MAX_URL_BYTES: usize = 512;
+    pub(crate) const MAX_TEXT_BYTES: usize = 256;
+    pub(crate) const MAX_URL_BYTES: usize = 512;
     /// Maximum size of one PEM text or inline JWKS.
-    pub const MAX_KEYS_BYTES: usize = 64 * 1024;
-    pub const MAX_AUDIENCES: usize = 16;
+    pub(crate) const MAX_KEYS_BYTES: usize = 64 * 1024;
+    pub(crate) const MAX_AUDIENCES: usize = 16;
 
     pub fn validate(&self) -> Result<(), IdentityError> {
         validate::validate_identity(self)
@@ -353,7 +352,7 @@ impl Identity {
     }
 
     /// Rejects adopting a preset if that would silently change which tokens are accepted.
-    pub fn check_preset_adoption(&self) -> Result<(), IdentityError> {
+    pub(crate) fn check_preset_adoption(&self) -> Result<(), IdentityError> {
         match self.issuers.iter().position(Issuer::uses_legacy_email_rule) {
             Some(index) if self.preset.is_some() => Err(IdentityError {
                 field: format!("issuers[{index}].requireEmailVerified"),
@@ -369,7 +368,7 @@ impl Identity {
     /// ignored, since they never approve.
     ///
     /// Pass all logins of a decision at once: the requester, the contributors and the approvers.
-    pub fn check_comparable(&self, logins: &[&Principal]) -> Result<(), Principal> {
+    pub(crate) fn check_comparable(&self, logins: &[&Principal]) -> Result<(), Principal> {
         // The usual case needs no matching of names.
         let has_same_realm = |pair: &[&Principal]| self.person_of(pair[0]).realm == self.person_of(pair[1]).realm;
         if logins.windows(2).all(has_same_realm) {

@@ -1,6 +1,5 @@
 //! A JSON parser that keeps numbers and member order exactly as written, for comparing and rendering values.
 
-pub use crate::compat::json::*;
 use std::borrow::Cow;
 
 /// One node of a document: its text and, for objects and arrays, its children in order.

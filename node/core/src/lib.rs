@@ -19,8 +19,6 @@ pub mod causes;
 pub mod cluster;
 pub mod cluster_version;
 pub mod comment;
-#[doc(hidden)]
-mod compat;
 pub mod config_set;
 pub mod delegation;
 pub mod deploy;
@@ -57,7 +55,7 @@ pub mod request_names;
 pub mod review_rules;
 pub mod reviewers;
 pub mod rollout;
-pub mod safeguards;
+pub mod rollout_settings;
 pub mod schema;
 pub mod schema_access;
 pub mod schema_changes;
@@ -78,5 +76,3 @@ pub mod value;
 pub mod verdict;
 pub mod warning;
 pub mod webhook;
-
-pub use self::compat::root::*;

@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::canonical_json::canonical_json;
 use crate::cluster::StampKey;
-pub use crate::compat::login::*;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, Timestamp};
 use crate::principal::{Actor, Principal};
@@ -71,7 +70,7 @@ pub struct RequestHead {
 impl RequestHead {
     /// The headers that a proof covers, because they affect what a request does. Covering `idempotency-key` makes a
     /// replayed write a no-op.
-    pub const SIGNED_HEADERS: [&str; 5] = [
+    pub(crate) const SIGNED_HEADERS: [&str; 5] = [
         "content-type",
         "idempotency-key",
         "if-match",

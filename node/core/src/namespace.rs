@@ -26,7 +26,7 @@ use crate::identity::{Forge, Identity};
 use crate::ids::{NamespacePath, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::review_rules::{PullRequestSource, ReviewRules};
-use crate::safeguards::{RolloutSettings, SAFEGUARDS_LABEL, SafeguardsCache};
+use crate::rollout_settings::{RolloutSettings, RolloutSettingsCache, SAFEGUARDS_LABEL};
 use crate::webhook::{WebhookEvent, WebhookTarget};
 
 pub use self::document::SettingsDocument;
@@ -34,13 +34,13 @@ pub use self::fields::SettingsField;
 pub use self::freeze::Freeze;
 use self::json::GovernanceJson;
 pub use self::json::WorkflowSettings;
+pub(crate) use self::lineage::effective_retention;
 pub(crate) use self::lineage::is_new_right;
 pub use self::lineage::{
-    approver_rules, effective_channels, effective_retention, effective_workflow, grants_new_right, inheritance_chain,
-    is_authorized, iter_lineage, schema_lineage, strongest_role,
+    approver_rules, effective_channels, effective_workflow, grants_new_right, inheritance_chain, is_authorized,
+    iter_lineage, schema_lineage, strongest_role,
 };
 pub use self::workflow::{Channel, Channels, OmittedFields, PublishMode, RollbackMode, WarningMode, Workflow};
-pub use crate::compat::namespace::*;
 pub(crate) use ledger::RejectedValue;
 pub use ledger::UsedPullRequests;
 
@@ -70,7 +70,7 @@ pub struct HistoryRetention {
 
 impl HistoryRetention {
     /// The lowest allowed value of `versions`: the live version and the one before it are always kept.
-    pub const MIN_VERSIONS: u32 = 2;
+    pub(crate) const MIN_VERSIONS: u32 = 2;
 
     /// The minimum cluster version that supports the fields in use.
     pub const fn min_cluster_version(self) -> u16 {
@@ -135,9 +135,9 @@ pub struct NamespaceSettings {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<WebhookTarget>,
     pub governance: Governance,
-    /// Caches the result of [`Self::safeguards`]. Leave it at its default.
+    /// Caches the result of [`Self::rollout_settings`]. Leave it at its default.
     #[serde(skip)]
-    pub safeguards_cache: SafeguardsCache,
+    pub rollout_settings_cache: RolloutSettingsCache,
 }
 
 /// The rules of a namespace: roles, workflow, schema, inheritance, retention and freeze. Loosening them needs the
@@ -232,11 +232,11 @@ impl Governance {
 }
 
 impl NamespaceSettings {
-    pub const MAX_DISPLAY_NAME_BYTES: usize = 128;
-    pub const MAX_DESCRIPTION_BYTES: usize = 2048;
-    pub const MAX_LABELS: usize = 64;
-    pub const MAX_LABEL_NAME_BYTES: usize = 63;
-    pub const MAX_LABEL_VALUE_BYTES: usize = 256;
+    pub(crate) const MAX_DISPLAY_NAME_BYTES: usize = 128;
+    pub(crate) const MAX_DESCRIPTION_BYTES: usize = 2048;
+    pub(crate) const MAX_LABELS: usize = 64;
+    pub(crate) const MAX_LABEL_NAME_BYTES: usize = 63;
+    pub(crate) const MAX_LABEL_VALUE_BYTES: usize = 256;
 
     /// The minimum cluster version that supports the fields in use.
     pub fn min_cluster_version(&self) -> u16 {
@@ -244,7 +244,7 @@ impl NamespaceSettings {
             webhooks,
             governance,
             labels,
-            safeguards_cache: _,
+            rollout_settings_cache: _,
             // Every cluster version has these.
             display_name: _,
             description: _,
@@ -253,7 +253,7 @@ impl NamespaceSettings {
         let mut events = webhooks.iter().flat_map(|target| &target.events);
         let has_comments = events.any(|event| *event == WebhookEvent::Commented);
         let features = [
-            self.safeguards().rollout.map(|rules| rules.min_cluster_version()),
+            self.rollout_settings().rollout.map(|rules| rules.min_cluster_version()),
             labels.contains_key(DEPLOYS_LABEL).then_some(Feature::Deploys.version()),
             has_values.then_some(Feature::EffectiveViews.version()),
             has_comments.then_some(Feature::Collaboration.version()),
@@ -273,20 +273,22 @@ impl NamespaceSettings {
     }
 
     /// The rules of the namespace's rollouts and watch.
-    pub fn safeguards(&self) -> RolloutSettings {
+    pub fn rollout_settings(&self) -> RolloutSettings {
         let label = self.labels.get(SAFEGUARDS_LABEL);
-        label.map(|text| self.safeguards_cache.get(text)).unwrap_or_default()
+        label
+            .map(|text| self.rollout_settings_cache.get(text))
+            .unwrap_or_default()
     }
 
     /// Replaces the rules of the namespace's rollouts and watch.
-    pub fn set_safeguards(&mut self, safeguards: &RolloutSettings) {
-        if safeguards.is_empty() {
+    pub(crate) fn set_rollout_settings(&mut self, rollout_settings: &RolloutSettings) {
+        if rollout_settings.is_empty() {
             self.labels.remove(SAFEGUARDS_LABEL);
         } else {
             self.labels
-                .insert(SAFEGUARDS_LABEL.to_owned(), canonical_json(safeguards));
+                .insert(SAFEGUARDS_LABEL.to_owned(), canonical_json(rollout_settings));
         }
-        self.safeguards_cache = SafeguardsCache::default();
+        self.rollout_settings_cache = RolloutSettingsCache::default();
     }
 
     pub fn from_governance(governance: Governance) -> Self {
@@ -296,15 +298,15 @@ impl NamespaceSettings {
             labels: BTreeMap::new(),
             webhooks: Vec::new(),
             governance,
-            safeguards_cache: SafeguardsCache::default(),
+            rollout_settings_cache: RolloutSettingsCache::default(),
         }
     }
 }
 
 impl Governance {
-    pub const MAX_OWNER_BYTES: usize = 256;
+    pub(crate) const MAX_OWNER_BYTES: usize = 256;
     /// Maximum subjects in a namespace's role assignments, summed over all roles.
-    pub const MAX_SUBJECTS: usize = 256;
+    pub(crate) const MAX_SUBJECTS: usize = 256;
 }
 
 impl fmt::Display for Claim {
@@ -367,7 +369,7 @@ impl ConfigNamespace {
 
     /// What this namespace's own workflow requires. `/` always has one, so that leaving it unset there does not remove
     /// the floor.
-    pub fn own_workflow(&self) -> Option<Workflow> {
+    pub(crate) fn own_workflow(&self) -> Option<Workflow> {
         let is_root = self.path.is_root();
         let own = self.settings.governance.workflow;
         let own = own.or(is_root.then_some(Workflow::REVIEWED))?;
@@ -432,7 +434,7 @@ impl ConfigNamespace {
     }
 }
 
-/// The digest that a governance stamp binds: the namespace's governance fields, webhooks and safeguards.
+/// The digest that a governance stamp binds: the namespace's governance fields, webhooks and rollout settings.
 pub fn governance_digest(settings: &NamespaceSettings) -> Digest {
     let inline_schema = match &settings.governance.schema {
         Some(SchemaBinding::Inline(text)) => Some(Digest::of(text.as_bytes())),
@@ -448,7 +450,7 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
         governance.schema = None;
     }
     Digest::of_canonical(&GovernanceDigestInput {
-        safeguards: Some(settings.safeguards()).filter(RolloutSettings::is_bound_by_stamp),
+        rollout_settings: Some(settings.rollout_settings()).filter(RolloutSettings::is_bound_by_stamp),
         governance,
         inline_schema,
         webhooks: &settings.webhooks,
@@ -465,8 +467,8 @@ struct GovernanceDigestInput<'a> {
     inline_schema: Option<Digest>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     webhooks: &'a [WebhookTarget],
-    #[serde(skip_serializing_if = "Option::is_none")]
-    safeguards: Option<RolloutSettings>,
+    #[serde(rename = "safeguards", skip_serializing_if = "Option::is_none")]
+    rollout_settings: Option<RolloutSettings>,
     #[serde(skip_serializing_if = "Option::is_none")]
     deploys: Option<&'a str>,
 }

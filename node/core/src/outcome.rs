@@ -12,8 +12,6 @@ mod rejection;
 
 pub use rejection::Rejection;
 
-pub use crate::compat::outcome::*;
-
 /// The result of an accepted command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -25,7 +25,6 @@ mod request;
 mod rollout;
 mod sweep;
 
-pub use crate::compat::proposal::*;
 pub use cluster::{
     AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, ResetTime, RetireStampKey, SetIdentity,
 };
@@ -38,7 +37,7 @@ pub use maintenance::{
     RecoverCluster,
 };
 pub use request::{
-    ActivateStandby, AddComment, AuthenticatedReview, DismissApproval, FailedRollout, OpenRequest, PublishHeld,
+    ActivateStandby, AddComment, AuthenticatedReview, DismissApproval, FailedRollout, OpenRequest, PublishWaiting,
     ReportPullRequestCheck, Review, ReviewRequest, SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause,
     WithdrawRequest,
 };
@@ -111,7 +110,9 @@ pub enum Command {
     RaiseClusterVersion(RaiseClusterVersion),
     /// Publishes an approved request whose schedule or freeze has expired, or supersedes it if it is no longer valid.
     /// Returns any approved request to review if it lacks approvals.
-    PublishHeld(PublishHeld),
+    #[serde(rename = "publishHeld")]
+    #[strum(serialize = "publish-held")]
+    PublishWaiting(PublishWaiting),
     /// Undoes a published request within its undo window.
     UndoRequest(ReviewRequest),
     /// Undoes a published request for the operator, after a failed rollout.
@@ -187,7 +188,7 @@ impl Command {
     }
 
     /// The cluster version that introduced this kind of command.
-    pub const fn introduced_in_version(&self) -> u16 {
+    pub(crate) const fn introduced_in_version(&self) -> u16 {
         match self {
             Self::InitialiseCluster(_)
             | Self::SetIdentity(_)
@@ -220,7 +221,7 @@ impl Command {
             | Self::RaiseClusterVersion(_) => 1,
 
             Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
-            Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
+            Self::PublishWaiting(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
             Self::PublishDeploy(deploy) if deploy.has_other_readers.is_some() => Feature::StagedDeploys.version(),
             Self::PublishDeploy(_) | Self::WithdrawDeploy(_) => Feature::Deploys.version(),
@@ -274,7 +275,7 @@ impl Command {
             | Self::IssueApiKey(_)
             | Self::RevokeApiKey(_)
             | Self::NoteRotation(_)
-            | Self::PublishHeld(_)
+            | Self::PublishWaiting(_)
             | Self::UndoRequest(_)
             | Self::UndoRollout(_)
             | Self::VerifyPullRequests(_)
@@ -362,7 +363,7 @@ impl Command {
             | Self::RecoverCluster(_)
             | Self::RecoverAdmins(_)
             | Self::CompareReplicas(_)
-            | Self::PublishHeld(_)
+            | Self::PublishWaiting(_)
             | Self::UndoRollout(_)
             | Self::VerifyPullRequests(_)
             | Self::ReportPullRequestCheck(_)
@@ -389,7 +390,7 @@ impl Command {
             Self::ApproveRequest(command) | Self::PublishApproved(command) | Self::UndoRequest(command) => {
                 command.verdict.as_ref()
             }
-            Self::PublishHeld(command) => command.verdict.as_ref(),
+            Self::PublishWaiting(command) => command.verdict.as_ref(),
             Self::VerifyPullRequests(command) => command.verdict.as_ref(),
             Self::UndoRollout(command) => command.verdict.as_ref(),
             Self::ActivateStandby(command) => command.verdict.as_ref(),

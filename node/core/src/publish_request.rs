@@ -17,19 +17,18 @@ mod changes;
 mod evidence;
 mod governance;
 mod inheritance;
+mod publishing;
 mod requirements;
 mod temporary;
-mod terms;
 mod undo;
 
-pub use crate::compat::publish_request::*;
 pub use changes::{KeyChange, KeyChangeRef, KeyState, RequestedChange, change_set_digest};
 pub use evidence::{CoveringPullRequest, Evidence, Fallback, ForgeApproval, PullRequestCheck, PullRequestRecord};
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange, SettingsScope};
 pub use inheritance::Inheritance;
+pub use publishing::PublishingOptions;
 pub use requirements::{RequiredRule, Requirements};
 pub use temporary::{StandbyProblem, TemporaryState};
-pub use terms::PublishingOptions;
 pub use undo::UndoRecord;
 
 /// The requested changes: the canonical spec of a `PublishRequest` object without `requestedBy`.
@@ -66,9 +65,9 @@ pub struct RequestSpec {
     /// For a change set, the changes after the first; see [`Self::changes`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub more: Vec<KeyChange>,
-    /// The terms as requested, before defaults are applied.
-    #[serde(default, skip_serializing_if = "PublishingOptions::is_empty")]
-    pub terms: PublishingOptions,
+    /// The options as requested, before defaults are applied.
+    #[serde(rename = "terms", default, skip_serializing_if = "PublishingOptions::is_empty")]
+    pub options: PublishingOptions,
     /// The content revision that the namespace must still have at submission and at publication. A namespace restore
     /// sets it, because a restore also depends on the keys that it does not list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -83,8 +82,8 @@ pub struct RequestSpec {
 
 impl RequestSpec {
     /// The largest value in a Kubernetes object before cluster version 6, which allows [`Self::MAX_OBJECT_BYTES`].
-    pub const MAX_VALUE_BYTES: usize = 128 * 1024;
-    pub const MAX_REASON_BYTES: usize = 2048;
+    pub(crate) const MAX_VALUE_BYTES: usize = 128 * 1024;
+    pub(crate) const MAX_REASON_BYTES: usize = 2048;
     pub const MAX_ON_BEHALF_OF: usize = 16;
 }
 
@@ -200,7 +199,7 @@ pub struct Step {
 
 impl Step {
     /// The actor and, if different, the login.
-    pub fn actor_and_login(&self) -> impl Iterator<Item = &Principal> {
+    pub(crate) fn actor_and_login(&self) -> impl Iterator<Item = &Principal> {
         [&self.actor].into_iter().chain(&self.login)
     }
 }
@@ -290,9 +289,9 @@ pub struct PublishRequest {
     /// [`Self::changes`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key_states: Vec<KeyState>,
-    /// The terms that reviewers approve: those of the spec, with the namespace's default undo window.
-    #[serde(default, skip_serializing_if = "PublishingOptions::is_empty")]
-    pub terms: PublishingOptions,
+    /// The options that reviewers approve: those of the spec, with the namespace's default undo window.
+    #[serde(rename = "terms", default, skip_serializing_if = "PublishingOptions::is_empty")]
+    pub options: PublishingOptions,
     /// True if the request is approved and waits only for a [`crate::hold::Hold`]. The leader publishes it when the
     /// hold ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -456,7 +455,7 @@ pub struct KeyChangeContent<'a> {
 /// The content that an approval of a governance change binds to.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct GovernanceContent<'a> {
+pub(crate) struct GovernanceContent<'a> {
     pub cluster_id: &'a ClusterId,
     pub namespace: &'a NamespacePath,
     /// Always [`Operation::Govern`].

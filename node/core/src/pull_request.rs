@@ -15,7 +15,7 @@ mod uncovered;
 pub use coverage::{Baseline, Coverage};
 pub use directory::{Directory, Team, TeamUse};
 pub use facts::{
-    ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestTerms, MergedPullRequest, ReviewDecision, ValueChange,
+    ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestOptions, MergedPullRequest, ReviewDecision, ValueChange,
     Writers,
 };
 pub(crate) use reviews::{ReviewContext, describe_way_out};

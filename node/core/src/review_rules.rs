@@ -200,8 +200,8 @@ impl ReviewRules {
 }
 
 impl ApproverRule {
-    pub const MAX_PATTERNS: usize = 16;
-    pub const MAX_SUBJECTS: usize = 32;
+    pub(crate) const MAX_PATTERNS: usize = 16;
+    pub(crate) const MAX_SUBJECTS: usize = 32;
 
     pub fn matches(&self, key: &ConfigKey) -> bool {
         self.keys.iter().any(|pattern| glob_matches(pattern, key.as_str()))
@@ -290,7 +290,7 @@ impl std::fmt::Display for ApproverRule {
 }
 
 impl PullRequestSource {
-    pub const MAX_FILES: usize = 16;
+    pub(crate) const MAX_FILES: usize = 16;
 
     /// Identifies the files, their server, and which of its accounts are people. Evidence counts only while this is unchanged.
     pub fn digest(&self, forge: &Forge) -> Digest {

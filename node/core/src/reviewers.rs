@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::access::Action;
-pub use crate::compat::reviewers::*;
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};

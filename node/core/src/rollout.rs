@@ -26,14 +26,13 @@ pub use self::batch::{Batch, Choice, waits_for_ancestor};
 pub use self::held_values::HeldValues;
 pub(crate) use self::skipped::{skipped_row, untested_row};
 pub use self::skipped::{was_skipped, was_untested};
-pub use crate::compat::rollout::*;
 use crate::ids::{NamespacePath, RequestId, Timestamp};
 pub use crate::namespace::rollout_record::{
     Attempt, BaseVersions, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind, WithheldChange,
 };
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 use crate::publish_request::PublishingOptions;
-use crate::safeguards::{DEFAULT_SOAK, ReaderRules, RolloutPlan, RolloutScope, SAFEGUARDS_LABEL};
+use crate::rollout_settings::{DEFAULT_SOAK, RolloutPlan, RolloutScope, SAFEGUARDS_LABEL};
 
 /// The namespace label that lists the formats of the projections with inherited values.
 pub const EFFECTIVE_PROJECTIONS_LABEL: &str = "confman.io/effective-projections";
@@ -73,7 +72,11 @@ impl ConfigNamespace {
 
     /// The stages of the namespace's own ledger.
     pub fn rollout_plan(&self) -> Option<RolloutPlan> {
-        Some(self.settings.safeguards().into_plan(self.rollout_or_watch()?.scope))
+        Some(
+            self.settings
+                .rollout_settings()
+                .into_plan(self.rollout_or_watch()?.scope),
+        )
     }
 
     /// Whether the operator still runs the rollout of a projection by itself, outside the ledger.
@@ -81,9 +84,9 @@ impl ConfigNamespace {
         let Some(label) = self.settings.labels.get(SAFEGUARDS_LABEL) else {
             return false;
         };
-        let safeguards = self.settings.safeguards_cache.peek(label);
+        let rollout_settings = self.settings.rollout_settings_cache.peek(label);
         let ledger = self.rollout_or_watch().map(|rollout| rollout.scope);
-        !safeguards.rollouts.is_empty() && safeguards.awaits_handover(ledger)
+        !rollout_settings.rollouts.is_empty() && rollout_settings.awaits_handover(ledger)
     }
 
     /// Whether inherited values can reach the applications of a ledger with this `scope`.
@@ -92,16 +95,11 @@ impl ConfigNamespace {
     pub fn rolls_out_inherited(&self, scope: RolloutScope) -> bool {
         scope != RolloutScope::ConfigMaps
             || self.settings.labels.contains_key(EFFECTIVE_PROJECTIONS_LABEL)
-            || self.settings.safeguards().watch.is_some()
+            || self.settings.rollout_settings().watch.is_some()
     }
 }
 
 impl Attempt {
-    /// Like [`Self::planned_end`], for a namespace that has only `spec.rollout`.
-    pub fn timed_end(&self, rules: &ReaderRules) -> Option<Timestamp> {
-        self.planned_end(&rules.clone().into())
-    }
-
     /// When the soak or bake ends by the nodes' own clock, after which one publisher can promote. `None` if only the
     /// operator can tell, because there is health to observe.
     pub fn planned_end(&self, plan: &RolloutPlan) -> Option<Timestamp> {

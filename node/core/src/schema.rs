@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::compat::schema::*;
 use crate::value::{ConfigValue, ValueType};
 
 /// Maximum violations in one response. An extra one with the keyword [`TOO_MANY_VIOLATIONS_KEYWORD`] indicates that there are more.
@@ -14,7 +13,7 @@ pub const MAX_SCHEMA_BYTES: usize = 256 * 1024;
 /// Maximum size of a schema's text from cluster version 2 on, and of all stored schemas that it refers to together.
 pub const MAX_SCHEMA_BYTES_V2: usize = 1024 * 1024;
 /// Maximum stored schemas that one schema may refer to, directly or indirectly.
-pub const MAX_REFERENCED_SCHEMAS: usize = 32;
+pub(crate) const MAX_REFERENCED_SCHEMAS: usize = 32;
 /// Deepest nesting of JSON in a schema.
 pub const MAX_SCHEMA_DEPTH: usize = 32;
 /// Maximum subschemas of a schema at cluster version 1, including the root.
@@ -36,7 +35,7 @@ pub const MAX_VIOLATION_TEXT_BYTES: usize = 512;
 /// Keyword of the extra violation which reports that there are more than [`MAX_VIOLATIONS`].
 pub const TOO_MANY_VIOLATIONS_KEYWORD: &str = "too-many-violations";
 
-pub const fn max_schema_bytes(version: u16) -> usize {
+pub(crate) const fn max_schema_bytes(version: u16) -> usize {
     if version < 2 {
         MAX_SCHEMA_BYTES
     } else {

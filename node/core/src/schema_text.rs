@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::canonical_json;
-pub use crate::compat::schema_text::*;
 use crate::ids::NamespacePath;
 use crate::json::{Json, JsonNode};
 use crate::namespace::SchemaReference;

@@ -14,8 +14,6 @@ use crate::ids::{ClusterId, NamespacePath, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::Decision;
 
-pub use crate::compat::stamp::*;
-
 /// A user as the Kubernetes API server authenticated it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -99,7 +97,7 @@ pub struct ReviewStatement {
 }
 
 impl ReviewStatement {
-    pub const MAX_COMMENT_BYTES: usize = 2048;
+    pub(crate) const MAX_COMMENT_BYTES: usize = 2048;
 }
 
 impl Statement for ReviewStatement {

@@ -54,20 +54,13 @@ pub trait StateView {
     fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
     /// Like `entry`, but needs a single lookup and returns `None` for a plain entry ([`ConfigEntry::is_plain`]).
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
-    /// The keys that have a [`Self::described_entry`], in order. Defaulted for the same reason as [`Self::list_keys`].
-    fn described_keys(&self, _namespace: &NamespacePath) -> Result<Vec<ConfigKey>, Self::Error> {
-        Ok(Vec::new())
-    }
+    /// The keys that have a [`Self::described_entry`], in order.
+    fn described_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, Self::Error>;
 
     /// The key's live version without its value; `None` if the key is deleted or never existed.
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Self::Error>;
     /// The first `limit` live keys of a namespace, in order.
-    ///
-    /// Apply needs this from cluster version 3 on. The default implementation returns no keys, so that implementations
-    /// written for earlier versions still compile.
-    fn list_keys(&self, _namespace: &NamespacePath, _limit: usize) -> Result<Vec<ConfigKey>, Self::Error> {
-        Ok(Vec::new())
-    }
+    fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, Self::Error>;
     /// Returns whether a published key of the namespace starts with `prefix`. A store should not list them all.
     fn has_key_with_prefix(&self, namespace: &NamespacePath, prefix: &str) -> Result<bool, Self::Error> {
         let keys = self.list_keys(namespace, usize::MAX)?;
@@ -112,17 +105,13 @@ pub trait StateView {
         Ok(is_current.then_some(expiry.returns_to))
     }
     fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, Self::Error>;
-    /// The comments on a request, oldest first. Defaulted for the same reason as [`Self::list_keys`].
-    fn comments(&self, _id: &RequestId) -> Result<Vec<Comment>, Self::Error> {
-        Ok(Vec::new())
-    }
+    /// The comments on a request, oldest first.
+    fn comments(&self, id: &RequestId) -> Result<Vec<Comment>, Self::Error>;
     /// The IDs of the requests that await review or publication, by namespace and then by ID. Audit events follow this
     /// order.
     fn open_requests(&self) -> Result<Vec<RequestId>, Self::Error>;
-    /// The IDs of the published requests that have yet to expire. Defaulted for the same reason as [`Self::list_keys`].
-    fn expiring_requests(&self) -> Result<Vec<RequestId>, Self::Error> {
-        Ok(Vec::new())
-    }
+    /// The IDs of the published requests that have yet to expire.
+    fn expiring_requests(&self) -> Result<Vec<RequestId>, Self::Error>;
     /// The IDs of the open requests in `namespace` itself, in the order of [`Self::open_requests`]. The default
     /// implementation loads every open request, so a store with an index should override it.
     fn open_requests_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, Self::Error> {
@@ -140,20 +129,16 @@ pub trait StateView {
     /// A live key, draft or open request that prevents deleting the namespace, preferred in that order. Descendants
     /// are not considered.
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, Self::Error>;
-    /// Returns whether any key of the namespace has a draft. Defaulted for the same reason as [`Self::list_keys`].
-    fn has_drafts(&self, _path: &NamespacePath) -> Result<bool, Self::Error> {
-        Ok(false)
-    }
+    /// Returns whether any key of the namespace has a draft.
+    fn has_drafts(&self, path: &NamespacePath) -> Result<bool, Self::Error>;
     /// Returns whether any key has history at `path`, including keys of a deleted namespace.
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Self::Error>;
     /// Log index of the last change to a value or a `final` flag in the namespace; 0 before the first.
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Draft>, Self::Error>;
     fn schema(&self, reference: &SchemaReference) -> Result<Option<StoredSchema>, Self::Error>;
-    /// Every stored revision, ordered by path and number. Defaulted for the same reason as [`Self::list_keys`].
-    fn schema_revisions(&self) -> Result<Vec<SchemaReference>, Self::Error> {
-        Ok(Vec::new())
-    }
+    /// Every stored revision, ordered by path and number.
+    fn schema_revisions(&self) -> Result<Vec<SchemaReference>, Self::Error>;
     /// Those of [`Self::schema_revisions`] that are at `path`.
     fn schema_revisions_at(&self, path: &NamespacePath) -> Result<Vec<SchemaReference>, Self::Error> {
         let mut revisions = self.schema_revisions()?;
@@ -184,14 +169,9 @@ pub trait StateView {
     /// Up to `limit` idempotency keys that expired before `time`, oldest first.
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, Self::Error>;
     fn audit_head(&self) -> Result<AuditHead, Self::Error>;
-    /// Defaulted for the same reason as [`Self::list_keys`].
-    fn audit_event(&self, _index: u64, _seq: u32) -> Result<Option<AuditEvent>, Self::Error> {
-        Ok(None)
-    }
-    /// The old and new settings of an audit event. Defaulted for the same reason as [`Self::list_keys`].
-    fn event_settings(&self, _index: u64, _seq: u32) -> Result<Option<SettingsRecord>, Self::Error> {
-        Ok(None)
-    }
+    fn audit_event(&self, index: u64, seq: u32) -> Result<Option<AuditEvent>, Self::Error>;
+    /// The old and new settings of an audit event.
+    fn event_settings(&self, index: u64, seq: u32) -> Result<Option<SettingsRecord>, Self::Error>;
 }
 
 /// Something that can bind a stored schema, or refer to it.

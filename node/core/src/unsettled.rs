@@ -16,7 +16,7 @@ mod withheld;
 use std::fmt;
 use std::sync::Arc;
 
-pub use self::carried::Carried;
+pub(crate) use self::carried::Carried;
 pub(crate) use self::history::HistoryCache;
 pub use self::history::{Changed, History, Layer, Stack};
 pub use self::legacy::ValueChange;

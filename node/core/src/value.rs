@@ -114,9 +114,9 @@ impl fmt::Debug for Content {
 impl ConfigValue {
     pub const MAX_BYTES: usize = 1024 * 1024;
     pub const MAX_DEPTH: usize = canonical_json::MAX_DEPTH;
-    pub const MAX_REFERENCE_BYTES: usize = 2048;
+    pub(crate) const MAX_REFERENCE_BYTES: usize = 2048;
     /// Maximum bytes that encryption adds to a value.
-    pub const MAX_ENVELOPE_BYTES: usize = 64;
+    pub(crate) const MAX_ENVELOPE_BYTES: usize = 64;
 
     /// Parses JSON text. A JSON string becomes a string value, an object or array a `json` value, and so on.
     ///

@@ -14,7 +14,6 @@ use strum::VariantArray;
 
 use crate::ids::{NamespacePath, Timestamp, text_conversions};
 
-pub use crate::compat::webhook::*;
 pub use address_class::{AddressClass, Network, ParseNetworkError, classify_address};
 pub use delivery::{Delivery, DeliveryResult, DeliveryState, FailureCause};
 pub use headers::WebhookHeaders;
@@ -83,7 +82,7 @@ pub struct WebhookTarget {
 }
 
 impl WebhookTarget {
-    pub const MAX_PER_NAMESPACE: usize = 16;
+    pub(crate) const MAX_PER_NAMESPACE: usize = 16;
 
     /// Checks the number of targets and that their names are unique.
     ///

@@ -25,7 +25,6 @@ use crate::tree::{Members, Node, Value};
 /// A format that [`parse`] reads. It is displayed as its usual name, such as `YAML`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 #[strum(serialize_all = "UPPERCASE")]
-#[non_exhaustive]
 pub enum ContentType {
     Json,
     /// JSON with comments and trailing commas.

@@ -43,7 +43,7 @@ impl Format {
     }
 
     /// Returns `true` if the format can express nested names.
-    pub fn supports_nesting(self) -> bool {
+    pub(crate) fn supports_nesting(self) -> bool {
         self.is_typed() || self == Self::Ini
     }
 

@@ -7,8 +7,6 @@
 //! [`config_set`] reads the manifests that a pull request changes.
 //! [`content`] parses a value that holds a file, for schemas, and [`merge`] merges two edits of one.
 
-#[doc(hidden)]
-mod compat;
 pub mod config_set;
 pub mod content;
 mod credentials;
@@ -36,7 +34,6 @@ mod tree;
 mod value;
 pub mod write;
 
-pub use self::compat::root::*;
 pub use credentials::{adds_credential, find_credential};
 pub use decode::{DecodeError, DecodedText, decode, guess_charset};
 pub use flatten::Flattening;

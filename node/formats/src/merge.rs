@@ -21,7 +21,6 @@ pub use self::file_merge::FileMerge;
 pub use self::hunks::{Hunk, diff_lines};
 pub use self::losses::describe_lost_lines;
 use self::replacements::Additions;
-pub use crate::compat::merge::*;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MergedLines {

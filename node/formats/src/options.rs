@@ -7,7 +7,6 @@ use std::str::FromStr;
 use confman_core::ids::ConfigKey;
 use strum::{EnumString, VariantNames};
 
-pub use crate::compat::options::*;
 use crate::format::Format;
 
 /// The options of an import. If an unset option matters for a file, a message suggests setting it.

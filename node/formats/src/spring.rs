@@ -29,9 +29,8 @@ use confman_api::spring::{SpringPropertySource, SpringTarget};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::setting_name::{FOLDER_SEPARATOR, Naming, SettingName};
 use confman_core::value::ConfigValue;
-use serde::Serialize;
 
-pub use self::document::{render_file, render_ordered_file};
+pub use self::document::render_file;
 use self::files::KeyKind;
 pub use self::files::{SHARED_FILES, file_stem, is_named_after, is_spring_file};
 use self::flatten::{FlattenError, Flattener, Properties};
@@ -39,7 +38,6 @@ pub use self::locks::FinalLocks;
 pub use self::merge::{ChangedProperties, changed_property_names};
 pub use self::precedence::KeyProperties;
 pub use self::settings::{Setting, find_repeated_property, visit_file_settings};
-pub use crate::compat::spring::*;
 
 /// One namespace that contributes to an application's configuration, with its own (not inherited) keys.
 #[derive(Clone, Debug)]
@@ -125,25 +123,18 @@ struct PropertyGroup<'l> {
     properties: Properties,
 }
 
-/// Serializes like a [`SpringPropertySource`], but keeps the properties of a file in the file's order.
-#[derive(Clone, Debug, Serialize)]
-pub struct OrderedSource {
+/// The properties of one namespace, or of one document of a file in the file's order.
+#[derive(Clone, Debug)]
+pub struct PropertySource {
     name: String,
     source: Properties,
-    #[serde(skip)]
     is_file: bool,
 }
 
-/// Like [`build_ordered_sources`], but sorts all properties by name.
-pub fn build_property_sources(
-    target: &SpringTarget,
-    layers: &[Layer],
-) -> Result<Vec<SpringPropertySource>, SpringError> {
-    let sort = |ordered: OrderedSource| SpringPropertySource {
-        name: ordered.name,
-        source: ordered.source.into_iter().collect(),
-    };
-    Ok(build_ordered_sources(target, layers)?.into_iter().map(sort).collect())
+impl From<PropertySource> for SpringPropertySource {
+    fn from(PropertySource { name, source, .. }: PropertySource) -> Self {
+        Self { name, source }
+    }
 }
 
 /// Builds the property sources for `target`. Both `layers` and the result have the highest precedence first.
@@ -152,7 +143,7 @@ pub fn build_property_sources(
 /// of precedence. Final keys are enforced before the unreadable keys are dropped, so that a final key locks its
 /// properties whether or not the caller may read it. Neighbouring groups with the same source name then form one
 /// source.
-pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<OrderedSource>, SpringError> {
+pub fn build_property_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<PropertySource>, SpringError> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
     let mut groups = Vec::<PropertyGroup<'_>>::new();
     for layer in layers {
@@ -174,7 +165,7 @@ pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<
     // and the items of one list are moved into one source, because Spring binds a list from only one.
     nested::drop_duplicates(&mut groups);
     nested::gather_lists(&mut groups, target);
-    let mut sources = Vec::<OrderedSource>::new();
+    let mut sources = Vec::<PropertySource>::new();
     for group in groups.into_iter().filter(|group| !group.properties.is_empty()) {
         let is_file = group.document.is_some();
         let (name, source) = (source_name(&group, target), group.properties);
@@ -184,7 +175,7 @@ pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<
                     last.source.entry(name).or_insert(value);
                 }
             }
-            None => sources.push(OrderedSource { name, source, is_file }),
+            None => sources.push(PropertySource { name, source, is_file }),
         }
     }
     for from_keys in sources.iter_mut().filter(|source| !source.is_file) {
@@ -196,11 +187,11 @@ pub fn build_ordered_sources(target: &SpringTarget, layers: &[Layer]) -> Result<
 
 /// Removes overridden properties from the sources that the client moves to the front because their name contains
 /// `-PROFILE`. They would otherwise win over the sources that rank higher here.
-fn drop_shadowed(sources: &mut Vec<OrderedSource>, target: &SpringTarget) {
+fn drop_shadowed(sources: &mut Vec<PropertySource>, target: &SpringTarget) {
     let markers: Vec<_> = target.profiles.iter().map(|profile| format!("-{profile}")).collect();
     // The properties of the higher-ranking sources so far that the client may leave behind when it reorders.
     let mut overtaken = BTreeSet::new();
-    for OrderedSource { name, source, .. } in sources.iter_mut() {
+    for PropertySource { name, source, .. } in sources.iter_mut() {
         // Versions of the client differ in what must follow the profile, so only Confman's own marker is certain.
         if markers.iter().any(|marker| name.contains(marker)) {
             source.retain(|name, _| !overtaken.contains(&override_unit(name)));

@@ -15,7 +15,6 @@ use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::value::ConfigValue;
 
 use self::dotenv::Dialect;
-pub use crate::compat::write::*;
 
 pub type Entry<'e> = (&'e ConfigKey, &'e ConfigValue);
 

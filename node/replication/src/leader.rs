@@ -9,7 +9,6 @@ use openraft::type_config::TypeConfigExt as _;
 use openraft::{Node, RaftTypeConfig};
 
 use crate::NodeId;
-pub use crate::compat::leader::*;
 
 /// Longest delay between two checks of which node is the leader.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);

@@ -4,16 +4,11 @@
 //! This crate does no I/O. `confman-node` executes the decisions over gRPC and `RocksDB`, and `confman-sim` executes
 //! the same ones in virtual time, so the simulation tests the production logic.
 
-#[doc(hidden)]
-mod compat;
 pub mod leader;
 pub mod membership;
 pub mod progress;
 pub mod read;
 pub mod settings;
 pub mod write;
-
-#[doc(hidden)]
-pub use compat::snapshot;
 
 pub type NodeId = u64;

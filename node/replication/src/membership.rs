@@ -8,7 +8,6 @@ use openraft::alias::{LogIdOf, NodeOf};
 use openraft::{Membership, Precondition, RaftMetrics, RaftTypeConfig};
 
 use crate::NodeId;
-pub use crate::compat::membership::*;
 use crate::progress::{matched_index, time_since_last_response};
 
 /// How often the leader plans and executes the next membership action.
@@ -233,7 +232,7 @@ impl<LogId> ObservedMembership<LogId> {
     }
 
     /// Returns true if `id` is this node or responded within `UNRESPONSIVE_TIMEOUT`.
-    pub fn is_responsive(&self, id: NodeId) -> bool {
+    pub(crate) fn is_responsive(&self, id: NodeId) -> bool {
         let progress = self.members.get(&id);
         id == self.own || progress.is_some_and(|progress| !progress.is_unresponsive())
     }

@@ -8,7 +8,6 @@ use openraft::type_config::TypeConfigExt as _;
 use openraft::{Instant as _, RaftMetrics, RaftTypeConfig};
 
 use crate::NodeId;
-pub use crate::compat::progress::*;
 
 /// Returns the time since member `id` last responded, or `None` if it never has or this node is not the leader.
 pub fn time_since_last_response<C: RaftTypeConfig<NodeId = NodeId>>(

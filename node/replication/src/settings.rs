@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-pub use crate::compat::settings::*;
 use openraft::{Config, ConfigError, SnapshotPolicy};
 
 /// Timeout for sending a snapshot to a follower, in milliseconds. A large snapshot takes minutes over a slow link.

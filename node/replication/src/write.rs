@@ -11,7 +11,6 @@ use confman_core::outcome::{Outcome, Rejection};
 use openraft::RaftTypeConfig;
 use openraft::errors::{ClientWriteError, Fatal};
 
-pub use crate::compat::write::*;
 use crate::leader;
 
 /// Upper bound of the backoff before a change is validated again, in milliseconds. The backoff starts at 1 ms and

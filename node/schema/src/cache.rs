@@ -34,7 +34,7 @@ impl Weighter<Digest, CacheEntry> for SizeWeighter {
 }
 
 impl SchemaCache {
-    pub const DEFAULT_CAPACITY: usize = 256;
+    pub(crate) const DEFAULT_CAPACITY: usize = 256;
 
     /// Creates a cache for up to `capacity` small schemas, or fewer large ones. Eviction favours keeping the schemas
     /// that are in use.

@@ -60,7 +60,7 @@ impl CompiledSchema {
     }
 
     /// Like [`Self::compile`], with the `stored` schemas that `text` references.
-    pub fn compile_with_stored(text: &str, stored: &StoredSchemaTexts) -> Result<Self, SchemaError> {
+    pub(crate) fn compile_with_stored(text: &str, stored: &StoredSchemaTexts) -> Result<Self, SchemaError> {
         Self::compile_both_meanings(SchemaSource::new(text, stored), |source| {
             let (summary, validator) = compile::compile(&source)?;
             Ok(Self::new(source, summary, ValidatorHandle::Owned(validator)))

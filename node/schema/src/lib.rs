@@ -12,8 +12,6 @@ mod analysis;
 mod budget;
 mod cache;
 mod compact;
-#[doc(hidden)]
-mod compat;
 mod compile;
 mod compiled;
 mod confman;
@@ -53,7 +51,6 @@ mod vocabulary;
 #[cfg(test)]
 mod tests;
 
-pub use self::compat::root::*;
 pub use cache::SchemaCache;
 pub use compiled::CompiledSchema;
 pub use confman::{DEPRECATED, ENCRYPTED, IMMUTABLE, SECRET_REF, SENSITIVE};
@@ -61,6 +58,6 @@ pub use error::{SchemaError, SchemaErrorKind};
 pub use key_reach::KeyReach;
 pub use object::{NamespaceDocument, ParsedValue, SchemaValue, ValueForm};
 pub use pinned::PinnedValidators;
-pub use schema_set::{OpenRequestChange, RequestBreakage, SchemaBreakage, SchemaSet, key_violation, limit_violations};
+pub use schema_set::{SchemaSet, key_violation, limit_violations};
 pub use secret_marks::SecretMarks;
 pub use stopwatch::Stopwatch;

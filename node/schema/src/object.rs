@@ -51,7 +51,7 @@ impl SchemaValue {
         }
     }
 
-    pub fn from_secret_ref(text: &str) -> Self {
+    pub(crate) fn from_secret_ref(text: &str) -> Self {
         Self {
             json: Value::from(text),
             form: ValueForm::Reference,
@@ -59,7 +59,7 @@ impl SchemaValue {
     }
 
     /// Returns a placeholder for an encrypted value. `identity` must differ whenever the value does.
-    pub fn encrypted_placeholder(identity: &str) -> Self {
+    pub(crate) fn encrypted_placeholder(identity: &str) -> Self {
         Self {
             json: Value::from(identity),
             form: ValueForm::Sealed,

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_core::cluster_version::{BindingVersion, Feature};
-use confman_core::ids::{ConfigKey, RequestId};
+use confman_core::ids::ConfigKey;
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD, Violation};
 use confman_core::setting_name::to_shown;
 use confman_core::value::ConfigValue;
@@ -27,7 +27,7 @@ use super::compiled::{CompiledSchema, describe_old_binding};
 use super::confman;
 use super::findings;
 use super::key_names::KeyNames;
-use super::object::{NamespaceDocument, ParsedValue, SchemaValue, ValueForm};
+use super::object::{NamespaceDocument, ParsedValue, ValueForm};
 use super::secret_marks::SecretMarks;
 
 /// All schemas that apply to a namespace. Values must satisfy every one of them.
@@ -38,32 +38,6 @@ pub struct SchemaSet {
     bound_at: Vec<BindingVersion>,
     /// The Spring applications whose files count like `application.yml`: `orders` stands for `orders.yml`.
     applications: Vec<String>,
-}
-
-/// The change to one key in an unpublished request. In a list of these, the changes of one request must be adjacent.
-pub struct OpenRequestChange<'a> {
-    pub request: &'a RequestId,
-    pub key: &'a ConfigKey,
-    /// The proposed value, which the request would publish, or `None` for a deletion. It has nothing to do with held
-    /// `ConfigMap`s or withheld changes.
-    pub held: Option<SchemaValue>,
-}
-
-/// The live values and open requests that a new set of schemas would invalidate.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SchemaBreakage {
-    /// Schema violations in the live values.
-    pub live: Vec<Violation>,
-    /// Open requests that could no longer be published.
-    pub requests: Vec<RequestBreakage>,
-}
-
-/// An open request that a new set of schemas would invalidate.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RequestBreakage {
-    pub request: RequestId,
-    /// The new violations that publishing the request would cause.
-    pub violations: Vec<Violation>,
 }
 
 impl SchemaSet {
@@ -366,22 +340,6 @@ impl SchemaSet {
             ));
         }
         limit_violations(violations)
-    }
-
-    /// Reports which `live` values and `open` requests would become invalid if these schemas were bound.
-    pub fn find_breakage(&self, live: &NamespaceDocument, open: &[OpenRequestChange<'_>]) -> SchemaBreakage {
-        let requests = open
-            .chunk_by(|one, next| one.request == next.request)
-            .filter_map(|changes| {
-                let after = live.with_changes(changes.iter().map(|change| (change.key, change.held.clone())));
-                let violations = self.validate_changes(live, &after, changes.iter().map(|change| change.key));
-                let request = changes.first()?.request.clone();
-                (!violations.is_empty()).then_some(RequestBreakage { request, violations })
-            });
-        SchemaBreakage {
-            live: self.violations(live),
-            requests: requests.collect(),
-        }
     }
 
     /// Returns true if `violation` forbids the change itself (immutable or deprecated), regardless of the new value.

@@ -16,7 +16,6 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 use self::network::{Links, Network};
-pub use crate::compat::cluster::*;
 use crate::model::{Event, Member, NodeId, TypeConfig};
 use crate::mutation::{Mutation, is_enabled};
 use crate::record::Record;

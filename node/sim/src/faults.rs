@@ -12,7 +12,6 @@ use crate::cluster::Cluster;
 use crate::model::{Event, NodeId};
 use crate::runtime;
 
-pub use crate::compat::faults::*;
 pub use members::clear_faults;
 
 pub const FAULT_COUNTERS: [&str; 19] = [

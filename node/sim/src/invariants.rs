@@ -17,7 +17,6 @@ mod votes_are_kept;
 use std::fmt;
 use std::time::Duration;
 
-pub use crate::compat::invariants::*;
 use crate::model::{Entry, Event, NodeId, StoredState};
 
 /// A safety or liveness property of a run.

@@ -6,8 +6,6 @@
 
 pub mod clients;
 pub mod cluster;
-#[doc(hidden)]
-mod compat;
 pub mod faults;
 pub mod invariants;
 pub mod model;
@@ -19,5 +17,3 @@ pub mod runtime;
 pub mod state;
 pub mod volume;
 pub mod writer;
-
-pub use self::compat::root::*;

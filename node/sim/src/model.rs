@@ -15,7 +15,6 @@ use openraft::alias::{EntryOf, LogIdOf, SnapshotMetaOf, StoredMembershipOf, Vote
 pub use self::event::Event;
 pub use self::read::{Consistency, KeyPath, ReadResult};
 pub use self::state::{AppliedEntry, StoredState};
-pub use crate::compat::model::*;
 use crate::runtime::Runtime;
 
 openraft::declare_raft_types!(

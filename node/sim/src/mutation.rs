@@ -3,7 +3,6 @@
 //! These cover the simulated storage, reads and node identity. Mutations of the real rules are patches in
 //! `e2e/mutations`.
 
-pub use crate::compat::mutation::*;
 use std::cell::Cell;
 
 /// A deliberate bug in the simulated node.

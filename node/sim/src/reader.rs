@@ -9,7 +9,6 @@ use openraft::async_runtime::WatchReceiver as _;
 
 use crate::cluster::network::Route;
 use crate::cluster::{Cluster, Process};
-pub use crate::compat::reader::*;
 use crate::model::{Consistency, KeyPath, NodeId, ReadResult, TypeConfig};
 use crate::mutation::{Mutation, is_enabled};
 use crate::runtime::{now, timeout};

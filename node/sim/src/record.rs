@@ -8,7 +8,6 @@ use std::time::Duration;
 use openraft::EntryPayload;
 use parking_lot::Mutex;
 
-pub use crate::compat::record::*;
 use crate::invariants::{FinalState, Invariant, Violation, all_invariants};
 pub use crate::model::Event;
 use crate::model::{Entry, NodeId};

@@ -9,7 +9,6 @@ use rand::RngExt as _;
 
 use crate::clients::{Client, setup_commands};
 use crate::cluster::{Cluster, Process};
-pub use crate::compat::run::*;
 use crate::faults::{FaultInjector, clear_faults};
 use crate::invariants::{FinalState, Violation};
 use crate::model::{Event, StoredState};

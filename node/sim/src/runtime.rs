@@ -14,7 +14,6 @@ use openraft::{OptionalSend, TokioRuntime};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 
-pub use crate::compat::runtime::*;
 use executor::TaskId;
 pub use executor::{
     GLOBAL_OWNER, Owner, StallError, TaskPanic, kill, new_owner, pause, resume, run, spawn_for, take_panics,

@@ -11,7 +11,6 @@ use parking_lot::Mutex;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
-pub use crate::compat::state::*;
 use crate::model::{
     self, Entry, EntryResult, Event, LogId, NodeId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, log_position,
 };

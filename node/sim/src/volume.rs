@@ -14,7 +14,6 @@ use parking_lot::Mutex;
 use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
-pub use crate::compat::volume::*;
 use crate::model::{Entry, LogId, StoredState, TypeConfig, Vote};
 use crate::mutation::{Mutation, is_enabled};
 use crate::runtime;

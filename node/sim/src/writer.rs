@@ -17,7 +17,6 @@ use openraft::raft::WriteOption;
 
 use crate::cluster::network::Route;
 use crate::cluster::{Cluster, Process};
-pub use crate::compat::writer::*;
 use crate::model::{EntryResult, NodeId, ProposalPayload};
 use crate::runtime::{now, sleep, timeout};
 

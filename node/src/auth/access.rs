@@ -13,13 +13,12 @@ use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::PublishRequest;
 use confman_core::reviewers::{floor_to_approve, is_asked_from_below, rules_for_machine};
 pub(crate) use confman_core::snapshot::iter_ancestry;
-pub use confman_core::snapshot::{inheritance_layers, lineage};
+pub(crate) use confman_core::snapshot::{inheritance_layers, lineage};
 use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 
 use super::caller::AuthenticatedCaller;
 use super::notes::note_denial;
-pub use crate::compat::auth_access::*;
 
 /// All config namespaces, by path.
 pub type Namespaces = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
@@ -104,7 +103,11 @@ pub(crate) fn with_rules_naming<'r>(
 
 /// Returns the caller's strongest own or inherited role at `path`, or `None` if they have no role there or `path` is
 /// outside their credential's scope.
-pub fn strongest_role(namespaces: &Namespaces, caller: &AuthenticatedCaller, path: &NamespacePath) -> Option<Role> {
+pub(crate) fn strongest_role(
+    namespaces: &Namespaces,
+    caller: &AuthenticatedCaller,
+    path: &NamespacePath,
+) -> Option<Role> {
     if !caller.scope.covers(path) {
         return None;
     }

@@ -16,14 +16,13 @@ use subtle::ConstantTimeEq as _;
 use tokio_util::sync::CancellationToken;
 
 use super::caller::AuthenticatedCaller;
-pub use crate::compat::auth_api_keys::*;
 
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum size of a key file, which only holds a 71-byte digest. Larger files are ignored.
 const MAX_FILE_BYTES: u64 = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum KeyError {
+pub(crate) enum KeyError {
     /// The key is not of the form `confman_ENV_RANDOM`.
     #[error("the API key is not of the form confman_ENVIRONMENT_RANDOM")]
     Malformed,
@@ -45,7 +44,7 @@ pub struct ApiKeys {
 
 impl ApiKeys {
     /// Creates a fixed set of keys from `(key name, key text)` pairs, for a node without a key directory.
-    pub fn from_pairs<'a>(keys: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+    pub(crate) fn from_pairs<'a>(keys: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         let table: KeyTable = keys
             .into_iter()
             .map(|(name, text)| (api_key_digest(text), caller_for_key(name)))
@@ -56,14 +55,14 @@ impl ApiKeys {
     }
 
     /// Returns the caller that owns the key with this digest.
-    pub fn find_caller(&self, digest: &Digest) -> Option<Arc<AuthenticatedCaller>> {
+    pub(crate) fn find_caller(&self, digest: &Digest) -> Option<Arc<AuthenticatedCaller>> {
         // The lookup is not constant-time, but timing on a digest of 256 random bits reveals nothing about the key.
         let table = self.table.load();
         let (stored, caller) = table.get_key_value(digest)?;
         check_digests_match(stored, digest).ok().map(|()| Arc::clone(caller))
     }
 
-    pub fn contains_name(&self, name: &str) -> bool {
+    pub(crate) fn contains_name(&self, name: &str) -> bool {
         let table = self.table.load();
         table.values().any(|caller| caller.login.principal.name == name)
     }
@@ -110,7 +109,7 @@ fn caller_for_key(name: &str) -> Arc<AuthenticatedCaller> {
 }
 
 /// Compares two key digests in constant time. Fails with `KeyError::Unknown` if they differ.
-pub fn check_digests_match(stored: &Digest, presented: &Digest) -> Result<(), KeyError> {
+pub(crate) fn check_digests_match(stored: &Digest, presented: &Digest) -> Result<(), KeyError> {
     let equal = stored.as_bytes().ct_eq(presented.as_bytes());
     bool::from(equal).then_some(()).ok_or(KeyError::Unknown)
 }

@@ -37,7 +37,7 @@ use crate::time::now;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum LoginError {
+pub(crate) enum LoginError {
     /// The request has no credential, and anonymous access is not allowed.
     #[error("this route needs an API key, a bearer token or a client certificate")]
     Missing,
@@ -57,7 +57,7 @@ pub enum LoginError {
     Overloaded(#[from] QueueFull),
     /// The operator's client certificate was used to log in; it is only valid on the internal port.
     #[error("the operator's client certificate is for the internal port")]
-    Courier,
+    Operator,
 }
 
 /// Verifies credentials against the cluster's identity settings and API keys. Shared by all ports of a node.
@@ -113,33 +113,33 @@ impl Authenticator {
     }
 
     /// The CA for users' client certificates, which the TLS handshake also needs.
-    pub fn client_ca(&self) -> Arc<ClientCa> {
+    pub(crate) fn client_ca(&self) -> Arc<ClientCa> {
         Arc::clone(&self.client_ca)
     }
 
     /// Number of API keys loaded from files.
-    pub fn file_key_count(&self) -> usize {
+    pub(crate) fn file_key_count(&self) -> usize {
         self.file_keys.count()
     }
 
-    pub fn has_file_key(&self, name: &str) -> bool {
+    pub(crate) fn has_file_key(&self, name: &str) -> bool {
         self.file_keys.contains_name(name)
     }
 
     /// Returns when the named API key was last used on this node, or `None` if it is unused since the node started.
-    pub fn last_used(&self, key_name: &str) -> Option<Timestamp> {
+    pub(crate) fn last_used(&self, key_name: &str) -> Option<Timestamp> {
         self.last_used.get(key_name)
     }
 
     /// Returns the anonymous caller, or `LoginError::Missing` if anonymous reads are disabled.
-    pub fn anonymous_caller(&self) -> Result<Arc<AuthenticatedCaller>, LoginError> {
+    pub(crate) fn anonymous_caller(&self) -> Result<Arc<AuthenticatedCaller>, LoginError> {
         let allowed = self.current_config().identity.anonymous_reads;
         allowed.then(|| Arc::clone(&self.anonymous)).ok_or(LoginError::Missing)
     }
 
     /// Authenticates `credential` and counts failures against `address`. A throttled address can still log in with a
     /// valid credential, unless the verification queue is full or the same credential failed moments ago.
-    pub async fn log_in(
+    pub(crate) async fn log_in(
         &self,
         credential: &Credential,
         address: IpAddr,
@@ -215,7 +215,7 @@ impl Authenticator {
     }
 
     /// Authenticates `credential` against this node's state, without throttling.
-    pub async fn authenticate(&self, credential: &Credential) -> Result<Arc<AuthenticatedCaller>, LoginError> {
+    pub(crate) async fn authenticate(&self, credential: &Credential) -> Result<Arc<AuthenticatedCaller>, LoginError> {
         match credential {
             Credential::ApiKey(text) => Ok(self.find_key(text).and_then(|key| self.accept_key(&key))?),
             Credential::Bearer(text) if LoginToken::is_login_token(text) => {
@@ -236,7 +236,7 @@ impl Authenticator {
                 }
                 Ok(caller_for_login(&config.identity, verified))
             }
-            Credential::Courier => Err(LoginError::Courier),
+            Credential::Operator => Err(LoginError::Operator),
         }
     }
 
@@ -295,7 +295,7 @@ impl Authenticator {
     }
 
     /// Picks up changed identity settings and refreshes the issuers' public keys, until `stop` is cancelled.
-    pub async fn refresh_periodically(self: Arc<Self>, stop: CancellationToken) {
+    pub(crate) async fn refresh_periodically(self: Arc<Self>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(REFRESH_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
@@ -330,7 +330,7 @@ fn build_login_attempt(credential: &Credential, address: IpAddr) -> LoginAttempt
             let leaf = chain.first().map_or(&[][..], |leaf| leaf.as_ref());
             LoginAttempt::new(address, &Digest::of(leaf).to_string(), leaf)
         }
-        Credential::Courier => LoginAttempt::new(address, "courier", b"courier"),
+        Credential::Operator => LoginAttempt::new(address, "courier", b"courier"),
     }
 }
 

@@ -24,7 +24,7 @@ const MAX_QUEUED_CHECKS: usize = 1_024;
 /// Too many credentials are waiting for verification. The rejected one may be valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("too many tokens from your address are waiting to be verified; try again")]
-pub struct QueueFull;
+pub(crate) struct QueueFull;
 
 /// The CPU time that failed logins may use, and the queue of checks that wait for more of it.
 pub(super) struct FailureBudget {

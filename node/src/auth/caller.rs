@@ -1,6 +1,5 @@
 //! An authenticated caller.
 
-pub use crate::compat::auth_caller::*;
 use confman_core::api_key::KeyScope;
 use confman_core::identity::{ANONYMOUS_REALM, Identity};
 use confman_core::ids::Timestamp;
@@ -32,7 +31,7 @@ impl AuthenticatedCaller {
     }
 
     /// Creates a caller by resolving `login` to its canonical person in `identity`.
-    pub fn for_person(identity: &Identity, login: Actor, expires_at: Timestamp) -> Self {
+    pub(crate) fn for_person(identity: &Identity, login: Actor, expires_at: Timestamp) -> Self {
         Self {
             person: identity.resolve_actor(&login),
             login,

@@ -19,7 +19,6 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, RootCer
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
 use super::claims::{VerifiedLogin, is_valid_name};
-pub use crate::compat::auth_certificates::*;
 
 const MAX_CHAIN_LEN: usize = 8;
 /// A URI SAN with this prefix identifies a cluster component, never a user.
@@ -29,7 +28,7 @@ const CLUSTER_URI_PREFIX: &str = "spiffe://confman.io/";
 pub type CertificateChain = Arc<[CertificateDer<'static>]>;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ClientCertificateError {
+pub(crate) enum ClientCertificateError {
     #[error("client certificates are not accepted here")]
     NotConfigured,
     /// The certificate is signed by another CA, outside its validity period, or not for client authentication.
@@ -42,7 +41,7 @@ pub enum ClientCertificateError {
 
 /// The CA that signs users' client certificates. Updated when the identity settings change.
 #[derive(Default)]
-pub struct ClientCa {
+pub(crate) struct ClientCa {
     verifier: ArcSwapOption<CaVerifier>,
 }
 
@@ -50,7 +49,7 @@ struct CaVerifier(Arc<dyn ClientCertVerifier>);
 
 impl ClientCa {
     /// Replaces the trusted roots with those in `pem`. With `None` or invalid PEM, no certificate is trusted.
-    pub fn set_roots(&self, pem: Option<&str>) {
+    pub(crate) fn set_roots(&self, pem: Option<&str>) {
         let verifier = pem.and_then(|pem| match build_verifier(pem) {
             Ok(verifier) => Some(Arc::new(CaVerifier(verifier))),
             Err(error) => {
@@ -61,7 +60,7 @@ impl ClientCa {
         self.verifier.store(verifier);
     }
 
-    pub fn authenticate(
+    pub(crate) fn authenticate(
         &self,
         chain: &CertificateChain,
         now: Timestamp,
@@ -128,14 +127,14 @@ fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
 }
 
 /// A TLS verifier that requests a client certificate if a client CA is configured, but does not require one.
-pub struct OptionalClientCertVerifier {
+pub(crate) struct OptionalClientCertVerifier {
     client_ca: Arc<ClientCa>,
     provider: Arc<rustls::crypto::CryptoProvider>,
 }
 
 impl OptionalClientCertVerifier {
     /// Creates a verifier that uses the roots that `client_ca` trusts at the time of each handshake.
-    pub fn new(client_ca: Arc<ClientCa>) -> Self {
+    pub(crate) fn new(client_ca: Arc<ClientCa>) -> Self {
         Self {
             client_ca,
             provider: Arc::new(rustls::crypto::ring::default_provider()),

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-pub use crate::compat::auth_claims::*;
 use confman_api::limits;
 use confman_core::identity::{Issuer, IssuerSubjects};
 use confman_core::ids::Timestamp;
@@ -16,7 +15,7 @@ const MAX_CLOCK_SKEW_SECONDS: f64 = 60.0;
 const MAX_AUDIENCES: usize = 64;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ClaimError {
+pub(crate) enum ClaimError {
     /// A claim has the wrong type or format. `claim` is its name in the issuer's settings.
     #[error("the claim {claim} of the token must be {expected}")]
     Shape { claim: String, expected: &'static str },
@@ -43,7 +42,7 @@ pub enum ClaimError {
 
 /// The subject and expiry of a verified token or certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct VerifiedLogin {
+pub(crate) struct VerifiedLogin {
     /// The user and groups, as the issuer names them.
     pub login: Actor,
     /// When the credential expires; for a JWT, this includes the allowed clock skew.
@@ -52,7 +51,7 @@ pub struct VerifiedLogin {
 
 /// Checks the audience and validity period, and extracts the user and groups. The caller must already have verified the
 /// signature and issuer.
-pub fn validate_claims(
+pub(crate) fn validate_claims(
     claims: &Map<String, Value>,
     issuer: &Issuer,
     now: Timestamp,

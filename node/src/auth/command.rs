@@ -11,7 +11,7 @@ use crate::time::now;
 
 /// Why a credential may not issue a command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CredentialError {
+pub(crate) enum CredentialError {
     /// Authentication failed.
     #[error(transparent)]
     Login(#[from] LoginError),
@@ -28,7 +28,7 @@ pub enum CredentialError {
 
 impl Credential {
     /// Rejects a command that a Kubernetes login may not send.
-    pub fn check_permits(&self, command: &Command) -> Result<(), CredentialError> {
+    pub(crate) fn check_permits(&self, command: &Command) -> Result<(), CredentialError> {
         if self.login_token().is_some() && !login::allows_command(command) {
             return Err(CredentialError::KubernetesOnly);
         }
@@ -37,7 +37,7 @@ impl Credential {
 
     /// Authenticates this credential and makes the result the actor of `command`, keeping the original IP address.
     /// Fails if this kind of credential may not issue the command.
-    pub async fn authenticate_command(
+    pub(crate) async fn authenticate_command(
         &self,
         authenticator: &Authenticator,
         mut command: Command,
@@ -50,8 +50,8 @@ impl Credential {
             fresh.map_err(LoginError::from)?;
         }
         match (self, command.caller_mut()) {
-            (Self::Courier, None) => {}
-            (Self::Courier, Some(_)) | (_, None) => return Err(CredentialError::WrongKind),
+            (Self::Operator, None) => {}
+            (Self::Operator, Some(_)) | (_, None) => return Err(CredentialError::WrongKind),
             (_, Some(actor)) => {
                 let verified = authenticator.authenticate(self).await?;
                 *actor = Actor {
@@ -162,7 +162,7 @@ mod tests {
         let key = generate("test").expect("a random key");
         let authenticator = authenticator_with_key(&key);
         let reader = put(Actor::new(Principal::api_key("reader")));
-        let operator = Credential::Courier;
+        let operator = Credential::Operator;
         assert_eq!(
             operator.authenticate_command(&authenticator, release()).await,
             Ok(release())

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use confman_core::login::LoginToken;
 
 use super::certificates::CertificateChain;
-pub use crate::compat::auth_credential::*;
 
 /// An unverified credential from a request.
 #[derive(Clone, PartialEq, Eq)]
@@ -20,7 +19,7 @@ pub enum Credential {
     ClientCertificate(CertificateChain),
     /// The operator's client certificate. TLS ends at the node that receives the request, so for a forwarded write the
     /// leader relies on that node's own certificate instead.
-    Courier,
+    Operator,
 }
 
 impl fmt::Debug for Credential {
@@ -30,16 +29,16 @@ impl fmt::Debug for Credential {
             Self::ApiKey(_) => "ApiKey",
             Self::Bearer(_) => "Bearer",
             Self::ClientCertificate(_) => "ClientCertificate",
-            Self::Courier => "Courier",
+            Self::Operator => "Operator",
         })
     }
 }
 
 impl Credential {
-    pub fn login_token(&self) -> Option<&str> {
+    pub(crate) fn login_token(&self) -> Option<&str> {
         match self {
             Self::Bearer(text) if LoginToken::is_login_token(text) => Some(text),
-            Self::Bearer(_) | Self::ApiKey(_) | Self::ClientCertificate(_) | Self::Courier => None,
+            Self::Bearer(_) | Self::ApiKey(_) | Self::ClientCertificate(_) | Self::Operator => None,
         }
     }
 }

@@ -39,7 +39,7 @@ const DEFAULT_REFRESH_POLICY: RefreshPolicy = RefreshPolicy {
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum TokenError {
+pub(crate) enum TokenError {
     /// Invalid format, algorithm, key or signature.
     #[error(transparent)]
     Jws(#[from] JwsError),
@@ -55,14 +55,14 @@ pub enum TokenError {
 
 /// The token issuers that this node trusts, each with its cached public keys.
 #[derive(Default)]
-pub struct Issuers {
+pub(crate) struct Issuers {
     list: Vec<Arc<TrustedIssuer>>,
     proxy: Option<EgressProxy>,
 }
 
 impl Issuers {
     /// Creates an empty set. Sets that `with_discovery` builds from it fetch their keys through `proxy`.
-    pub fn with_proxy(proxy: Option<EgressProxy>) -> Self {
+    pub(crate) fn with_proxy(proxy: Option<EgressProxy>) -> Self {
         Self {
             list: Vec::new(),
             proxy,
@@ -71,7 +71,7 @@ impl Issuers {
 
     /// Builds the issuers in `settings`. Those that are unchanged from `previous` keep their cached keys. The
     /// `discoverable` issuer also uses OIDC discovery when a token names a key that is not among its inline keys.
-    pub fn with_discovery(settings: &[Issuer], discoverable: Option<&Issuer>, previous: &Self) -> Self {
+    pub(crate) fn with_discovery(settings: &[Issuer], discoverable: Option<&Issuer>, previous: &Self) -> Self {
         let list = settings.iter().map(|issuer| {
             let allow_discovery = discoverable == Some(issuer);
             let is_same = |trusted: &&Arc<TrustedIssuer>| {
@@ -92,14 +92,14 @@ impl Issuers {
     }
 
     /// Returns the login of a token that was recently verified with keys that are still usable.
-    pub fn cached_login(&self, text: &str, now: Timestamp) -> Option<VerifiedLogin> {
+    pub(crate) fn cached_login(&self, text: &str, now: Timestamp) -> Option<VerifiedLogin> {
         let token = Digest::of(text.as_bytes());
         let mut usable = self.list.iter().filter_map(|issuer| issuer.usable_keys().ok());
         usable.find_map(|keys| keys.verified.get(&token, now))
     }
 
     /// Verifies a token and returns its login. Waits for a key fetch only if the signing key is not cached.
-    pub async fn authenticate(&self, text: &str, now: Timestamp) -> Result<VerifiedLogin, TokenError> {
+    pub(crate) async fn authenticate(&self, text: &str, now: Timestamp) -> Result<VerifiedLogin, TokenError> {
         if let Some(login) = self.cached_login(text, now) {
             return Ok(login);
         }
@@ -118,7 +118,7 @@ impl Issuers {
     }
 
     /// Fetches the keys of every issuer whose cached keys are missing or due for a refresh. Called periodically.
-    pub async fn refresh_stale_keys(&self) {
+    pub(crate) async fn refresh_stale_keys(&self) {
         // Skip issuers with inline keys until a token has triggered their first fetch.
         let needs_fetching =
             |issuer: &&Arc<TrustedIssuer>| !issuer.has_inline_keys() || issuer.fetched_keys.load().is_some();

@@ -22,7 +22,7 @@ const MAX_KEY_ID_BYTES: usize = 256;
 const RSA_MODULUS_BYTES: RangeInclusive<usize> = 256..=1024;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum JwsError {
+pub(crate) enum JwsError {
     #[error("the token is longer than {}", limits::TOKEN.format_value())]
     TooLong,
     /// The token does not have three base64url parts, or its header or payload is not a JSON object with unique
@@ -41,7 +41,7 @@ pub enum JwsError {
 
 /// A parsed but unverified JWT.
 #[derive(Debug)]
-pub struct Token<'t> {
+pub(crate) struct Token<'t> {
     algorithm: SigningAlgorithm,
     key_id: Option<String>,
     signing_input: &'t str,
@@ -58,7 +58,7 @@ struct Header {
 }
 
 impl<'t> Token<'t> {
-    pub fn parse(text: &'t str) -> Result<Self, JwsError> {
+    pub(crate) fn parse(text: &'t str) -> Result<Self, JwsError> {
         if text.len() > limits::TOKEN.value {
             return Err(JwsError::TooLong);
         }
@@ -87,12 +87,12 @@ impl<'t> Token<'t> {
     }
 
     /// Returns a claim without checking the token's signature, so the value must not be trusted.
-    pub fn unverified_claim(&self, claim: &str) -> Option<&Value> {
+    pub(crate) fn unverified_claim(&self, claim: &str) -> Option<&Value> {
         self.claims.get(claim)
     }
 
     /// Returns the claims if one of `keys` signed the token with an `allowed` algorithm.
-    pub fn verify(&self, allowed: &[SigningAlgorithm], keys: &KeySet) -> Result<&Map<String, Value>, JwsError> {
+    pub(crate) fn verify(&self, allowed: &[SigningAlgorithm], keys: &KeySet) -> Result<&Map<String, Value>, JwsError> {
         if !allowed.contains(&self.algorithm) {
             return Err(JwsError::Algorithm);
         }
@@ -149,7 +149,7 @@ fn decode_json_object(part: &str) -> Result<Map<String, Value>, JwsError> {
 }
 
 #[derive(Debug, Default)]
-pub struct KeySet {
+pub(crate) struct KeySet {
     keys: Vec<PublicKey>,
 }
 
@@ -167,7 +167,7 @@ struct PublicKey {
 /// The text is not a JWKS, or contains no usable key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("there is no usable public key in the JWKS")]
-pub struct KeySetError;
+pub(crate) struct KeySetError;
 
 #[derive(Deserialize)]
 struct Jwks {
@@ -176,7 +176,7 @@ struct Jwks {
 
 impl KeySet {
     /// Parses a JWKS, skipping encryption keys, symmetric keys and unknown key types.
-    pub fn parse(text: &str) -> Result<Self, KeySetError> {
+    pub(crate) fn parse(text: &str) -> Result<Self, KeySetError> {
         let jwks: Jwks = serde_json::from_str(text).map_err(|_| KeySetError)?;
         let usable = jwks.keys.into_iter().filter_map(parse_public_key);
         let keys: Vec<_> = usable.take(MAX_KEYS).collect();
@@ -188,7 +188,7 @@ impl KeySet {
 
     /// Adds the keys of `other` whose ID is not in this set yet.
     #[must_use]
-    pub fn merge(mut self, mut other: Self) -> Self {
+    pub(crate) fn merge(mut self, mut other: Self) -> Self {
         other
             .keys
             .retain(|new| new.id.is_none() || self.keys.iter().all(|key| key.id != new.id));

@@ -9,12 +9,12 @@ use parking_lot::RwLock;
 
 /// Time of last use by key name, for at most [`limits::API_KEYS`] keys.
 #[derive(Default)]
-pub struct LastUsed {
+pub(crate) struct LastUsed {
     times: RwLock<BTreeMap<String, AtomicI64>>,
 }
 
 impl LastUsed {
-    pub fn record(&self, name: &str, now: Timestamp) {
+    pub(crate) fn record(&self, name: &str, now: Timestamp) {
         if let Some(time) = self.times.read().get(name) {
             time.fetch_max(now.as_millis(), Ordering::Relaxed);
             return;
@@ -26,7 +26,7 @@ impl LastUsed {
     }
 
     /// Returns when the named key was last used on this node, or `None` if no use is recorded since the node started.
-    pub fn get(&self, name: &str) -> Option<Timestamp> {
+    pub(crate) fn get(&self, name: &str) -> Option<Timestamp> {
         let millis = self.times.read().get(name)?.load(Ordering::Relaxed);
         Some(Timestamp::from_millis(millis))
     }

@@ -17,7 +17,6 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::jws::{KeySet, KeySetError};
-pub use crate::compat::auth_service_accounts::*;
 
 /// Name of the file that holds the issuer's URL, exactly as in the tokens' `iss` claim.
 const ISSUER_FILE: &str = "issuer";
@@ -98,14 +97,14 @@ impl Mounted {
 
 /// The currently mounted `ServiceAccount` token issuer. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct ServiceAccountIssuer {
+pub(crate) struct ServiceAccountIssuer {
     issuer: Arc<ArcSwapOption<Mounted>>,
     discovery: KeyDiscovery,
 }
 
 impl ServiceAccountIssuer {
     /// Creates a handle that has no issuer until `load` is called.
-    pub fn new(discovery: KeyDiscovery) -> Self {
+    pub(crate) fn new(discovery: KeyDiscovery) -> Self {
         Self {
             issuer: Arc::default(),
             discovery,
@@ -113,12 +112,12 @@ impl ServiceAccountIssuer {
     }
 
     /// Returns the issuer if key discovery is allowed for its URL.
-    pub fn discoverable_issuer(&self) -> Option<Arc<Issuer>> {
+    pub(crate) fn discoverable_issuer(&self) -> Option<Arc<Issuer>> {
         self.issuer().filter(|issuer| self.discovery.allows(&issuer.url))
     }
 
     /// Returns the mounted issuer, if any. The `Arc` stays pointer-equal until the issuer changes.
-    pub fn issuer(&self) -> Option<Arc<Issuer>> {
+    pub(crate) fn issuer(&self) -> Option<Arc<Issuer>> {
         self.mounted().map(|mounted| Arc::clone(&mounted.current))
     }
 
@@ -128,7 +127,7 @@ impl ServiceAccountIssuer {
     }
 
     /// Loads the directory once, so that the issuer is available before the node starts serving.
-    pub fn load(&self, dir: &Path) {
+    pub(crate) fn load(&self, dir: &Path) {
         if let Err(error) = read_issuer(dir).map(|found| self.set_issuer(found)) {
             log_load_error(&with_causes(&error));
         }
@@ -136,7 +135,7 @@ impl ServiceAccountIssuer {
 
     /// Reloads the issuer from `dir` until `stop` is cancelled. If the files are invalid, logs the error and keeps the
     /// previous issuer.
-    pub async fn reload_periodically(self, dir: PathBuf, stop: CancellationToken) {
+    pub(crate) async fn reload_periodically(self, dir: PathBuf, stop: CancellationToken) {
         let mut last_logged = None;
         while stop.run_until_cancelled(sleep(RELOAD_INTERVAL)).await.is_some() {
             let path = dir.clone();
@@ -163,7 +162,7 @@ impl ServiceAccountIssuer {
 }
 
 /// Adds `mounted` to `identity`, unless admins have already approved an issuer with the same realm or URL.
-pub fn add_mounted_issuer(mut identity: Identity, mounted: Option<&Issuer>) -> Identity {
+pub(crate) fn add_mounted_issuer(mut identity: Identity, mounted: Option<&Issuer>) -> Identity {
     let conflicts = |own: &Issuer, new: &Issuer| own.realm == new.realm || own.url == new.url;
     let new = mounted.filter(|new| !identity.issuers.iter().any(|own| conflicts(own, new)));
     identity.issuers.extend(new.cloned());

@@ -15,7 +15,6 @@ use confman_core::ids::ClusterId;
 use confman_core::state::StateView as _;
 
 use super::service_accounts::{Mounted, ServiceAccountIssuer};
-pub use crate::compat::auth_source::*;
 
 /// The authenticator's source of settings and keys. It is queried on every request, so implementations must use only
 /// memory or a few local reads.
@@ -44,7 +43,7 @@ pub trait AuthSource: Send + Sync {
 }
 
 /// The `AuthSource` of a running node: its replicated state and the mounted `ServiceAccount` issuer.
-pub struct StateAuthSource {
+pub(crate) struct StateAuthSource {
     state: StateReader,
     service_accounts: ServiceAccountIssuer,
     cached: ArcSwap<CachedIdentity>,
@@ -63,7 +62,7 @@ struct CachedIdentity {
 }
 
 impl StateAuthSource {
-    pub fn new(state: StateReader, service_accounts: ServiceAccountIssuer) -> Self {
+    pub(crate) fn new(state: StateReader, service_accounts: ServiceAccountIssuer) -> Self {
         Self {
             state,
             service_accounts,
@@ -138,14 +137,14 @@ fn is_same_allocation<T>(one: Option<&Arc<T>>, other: Option<&Arc<T>>) -> bool {
 
 #[cfg(test)]
 #[derive(Clone, Default)]
-pub struct FixedAuthSource {
+pub(crate) struct FixedAuthSource {
     identity: Arc<Identity>,
     keys: Vec<Arc<ApiKeyRecord>>,
 }
 
 #[cfg(test)]
 impl FixedAuthSource {
-    pub fn new(identity: Identity, keys: impl IntoIterator<Item = ApiKeyRecord>) -> Self {
+    pub(crate) fn new(identity: Identity, keys: impl IntoIterator<Item = ApiKeyRecord>) -> Self {
         Self {
             identity: Arc::new(identity),
             keys: keys.into_iter().map(Arc::new).collect(),

@@ -9,7 +9,6 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-pub use crate::compat::auth_throttle::*;
 use confman_core::digest::Digest;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
@@ -26,14 +25,14 @@ const SUCCESS_TTL: Duration = Duration::from_mins(30);
 /// Too many logins from an address have failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("too many failed logins; try again in {} s", .retry_after.as_secs())]
-pub struct Throttled {
+pub(crate) struct Throttled {
     /// Time until the bucket regains a token.
     pub retry_after: Duration,
 }
 
 /// The hashed keys under which a login attempt is counted.
 #[derive(Clone, Copy, Debug)]
-pub struct LoginAttempt {
+pub(crate) struct LoginAttempt {
     address: Digest,
     address_and_subject: Digest,
     credential: Digest,
@@ -42,7 +41,7 @@ pub struct LoginAttempt {
 impl LoginAttempt {
     /// Creates the keys for one attempt. `claimed` is the identity that the credential claims before it is verified,
     /// such as a token's subject.
-    pub fn new(address: IpAddr, claimed: &str, credential: &[u8]) -> Self {
+    pub(crate) fn new(address: IpAddr, claimed: &str, credential: &[u8]) -> Self {
         let address = address.to_canonical();
         // Group IPv6 addresses by /64 prefix, because one subscriber typically has the whole prefix.
         let network = match address {
@@ -58,7 +57,7 @@ impl LoginAttempt {
     }
 }
 
-pub struct Throttle {
+pub(crate) struct Throttle {
     state: Mutex<ThrottleState>,
     /// `false` while no failure is recorded, which lets `check` skip the lock.
     has_failures: AtomicBool,
@@ -84,7 +83,7 @@ struct Bucket {
 
 impl Throttle {
     /// Creates a throttle that allows each address a burst of `failures` failed logins.
-    pub fn new(failures: u32) -> Self {
+    pub(crate) fn new(failures: u32) -> Self {
         Self {
             state: Mutex::new(ThrottleState {
                 capacity: failures.max(1),
@@ -99,7 +98,7 @@ impl Throttle {
     }
 
     /// Fails if the attempt's bucket is empty. A credential that succeeded recently always passes.
-    pub fn check(&self, attempt: &LoginAttempt, now: Instant) -> Result<(), Throttled> {
+    pub(crate) fn check(&self, attempt: &LoginAttempt, now: Instant) -> Result<(), Throttled> {
         if !self.has_failures.load(Ordering::Acquire) {
             return Ok(());
         }
@@ -122,12 +121,12 @@ impl Throttle {
 
     /// Returns `true` if this credential failed within the last `REFILL_INTERVAL`. The authenticator then skips the
     /// signature check, so that a client's retry loop stays cheap.
-    pub fn failed_recently(&self, attempt: &LoginAttempt, now: Instant) -> bool {
+    pub(crate) fn failed_recently(&self, attempt: &LoginAttempt, now: Instant) -> bool {
         let failed = self.failures.get(&attempt.credential);
         failed.is_some_and(|time| now.saturating_duration_since(time) < REFILL_INTERVAL)
     }
 
-    pub fn record_failure(&self, attempt: &LoginAttempt, now: Instant) {
+    pub(crate) fn record_failure(&self, attempt: &LoginAttempt, now: Instant) {
         self.failures.insert(attempt.credential, now);
         let mut state = self.state.lock();
         state.successes.remove(&attempt.credential);
@@ -136,7 +135,7 @@ impl Throttle {
         self.has_failures.store(true, Ordering::Release);
     }
 
-    pub fn record_success(&self, attempt: &LoginAttempt, now: Instant) {
+    pub(crate) fn record_success(&self, attempt: &LoginAttempt, now: Instant) {
         let mut state = self.state.lock();
         for id in [attempt.credential, attempt.address_and_subject] {
             if state.successes.len() >= MAX_ENTRIES {

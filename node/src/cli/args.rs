@@ -13,7 +13,6 @@ use confman_core::principal::Principal;
 use confman_core::webhook::Network;
 
 use crate::auth::service_accounts::KeyDiscovery;
-pub use crate::compat::cli_args::*;
 use crate::raft::RaftTiming;
 use crate::tasks::backup::Destination;
 use crate::tasks::webhooks;
@@ -230,7 +229,7 @@ pub struct WebhookArgs {
 
 impl WebhookArgs {
     /// Converts the flags to webhook options. Only the `dev` subcommand sets `allow_loopback`.
-    pub fn into_options(self, allow_loopback: bool) -> webhooks::Options {
+    pub(crate) fn into_options(self, allow_loopback: bool) -> webhooks::Options {
         webhooks::Options {
             secrets_folder: self.webhook_secrets_dir,
             addresses: AddressRules {
@@ -510,19 +509,19 @@ pub struct HealthcheckArgs {
     pub ready: bool,
 }
 
-pub fn default_login_failures() -> u32 {
+pub(crate) fn default_login_failures() -> u32 {
     u32::try_from(limits::LOGIN_FAILURES.value).unwrap_or(u32::MAX)
 }
 
 /// How long a cluster can still be downgraded after an upgrade.
-pub const DEFAULT_ROLLBACK_WINDOW: Duration = Duration::from_hours(1);
+pub(crate) const DEFAULT_ROLLBACK_WINDOW: Duration = Duration::from_hours(1);
 
 /// Interval between replica consistency checks.
-pub const DEFAULT_COMPARE_INTERVAL: Duration = Duration::from_mins(1);
+pub(crate) const DEFAULT_COMPARE_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The default for `--disk-reserve-bytes`: typically enough for several minutes of writes and a snapshot of a small
 /// state.
-pub const fn default_disk_reserve_bytes() -> u64 {
+pub(crate) const fn default_disk_reserve_bytes() -> u64 {
     256 << 20
 }
 

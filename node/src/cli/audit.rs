@@ -16,7 +16,6 @@ use confman_core::ids::Timestamp;
 use self::line::{content, is_truncated};
 pub use super::args::Anchor;
 use super::args::{AuditArgs, AuditCommand};
-pub use crate::compat::cli_audit::*;
 
 /// Summary of an audit log export in which nothing was found altered. It is verified only if [`Self::is_complete`].
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -34,7 +34,6 @@ use crate::auth::api_keys;
 use crate::auth::credential::Credential;
 use crate::auth::service_accounts::KeyDiscovery;
 use crate::budget::MemoryBudget;
-pub use crate::compat::cli_dev::*;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::node::{ApiKeySource, Node, NodeOptions};
@@ -254,7 +253,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
     });
 
     let origin = WriteOrigin {
-        credential: Credential::Courier,
+        credential: Credential::Operator,
         trace_id: None,
         idempotency: None,
     };

@@ -16,7 +16,6 @@ use flate2::bufread::GzDecoder;
 
 use super::args::{BackupsArgs, NewClusterArgs, RecoverArgs, RestoreArgs};
 use super::run::block_on;
-pub use crate::compat::cli_recover::*;
 use crate::http::routes::audit::verify::verify_chain;
 use crate::tasks::backup::Destination;
 use crate::tasks::backup::fetch::{self, BackupSelector};
@@ -72,7 +71,7 @@ async fn verify_backup(source: &Destination, backup: &BackupView, dir: tempfile:
         at_index: None,
     };
     let found = fetch::find(source, &selector).await?;
-    let fetched = fetch::fetch(source, found, &dir.path().join("backup")).await?;
+    let fetched = fetch::fetch(source, &found, &dir.path().join("backup")).await?;
     let (volume, options) = (dir.path().join("volume"), confman_store::Options::default());
     let contents = (fetched.snapshot.as_ref(), fetched.entries()?);
     confman_store::rebuild(&volume, &options, contents, &new_cluster).await?;
@@ -103,7 +102,7 @@ pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
         };
         let backup = fetch::find(&args.backup_url, &selector).await?;
         let name = backup.name.clone();
-        let fetched = fetch::fetch(&args.backup_url, backup, &restore.download_dir())
+        let fetched = fetch::fetch(&args.backup_url, &backup, &restore.download_dir())
             .await
             .with_context(|| format!("cannot download the backup {name}"))?;
         let source = (fetched.snapshot.as_ref(), fetched.entries()?);

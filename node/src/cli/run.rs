@@ -10,7 +10,6 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::args::RunArgs;
 use super::audit::Incomplete;
 use crate::budget::MemoryBudget;
-pub use crate::compat::cli_run::*;
 use crate::egress::EgressProxy;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::net::tls::TlsDirectory;
@@ -31,7 +30,7 @@ const IDLE_THREAD_TIMEOUT: Duration = Duration::from_millis(20);
 /// A storage or Raft failure that stopped the node. It should be investigated before a restart.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct FatalError(String);
+pub(crate) struct FatalError(String);
 
 /// Runs a node until SIGTERM or SIGINT.
 pub fn run(args: Box<RunArgs>) -> anyhow::Result<()> {

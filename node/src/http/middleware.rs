@@ -1,5 +1,5 @@
 //! The steps that the router runs around every handler: authentication, the access log and instrumentation.
 
 pub(super) mod access_log;
-pub mod login;
+pub(crate) mod login;
 pub(super) mod observe;

@@ -28,7 +28,7 @@ pub(super) fn explain(app: &App, ctx: &RequestContext, mut problem: Problem) -> 
 fn find_explanation(app: &App, ctx: &RequestContext, problem: &Problem) -> Option<String> {
     let caller = match &ctx.caller {
         Caller::Known(caller, _) => Some(&caller.person.principal),
-        Caller::Courier | Caller::Anyone | Caller::Anonymous(_) => None,
+        Caller::Operator | Caller::Anyone | Caller::Anonymous(_) => None,
     };
     match problem.rejection.as_deref() {
         Some(Rejection::Forbidden {

@@ -1,8 +1,6 @@
 //! Content negotiation and response encoding.
 
 pub(crate) mod listing;
-pub mod negotiate;
-pub mod reply;
-pub mod view_cache;
-
-pub use crate::compat::http_response::*;
+pub(crate) mod negotiate;
+pub(crate) mod reply;
+pub(crate) mod view_cache;

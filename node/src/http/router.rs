@@ -44,7 +44,6 @@ use super::routes::{
 };
 use super::{App, SharedApp};
 use crate::auth::notes;
-pub use crate::compat::http_router::*;
 use crate::net::remote::RemoteAddress;
 use crate::net::serve::connections::Connection;
 use crate::shares::Quota;
@@ -55,7 +54,7 @@ const NO_ROUTE: &str = "none";
 /// The method label in metrics for requests whose method could be arbitrary text.
 const ANY_METHOD: &str = "any";
 
-pub fn build_router(app: SharedApp, port: Port) -> Router {
+pub(crate) fn build_router(app: SharedApp, port: Port) -> Router {
     let mut router = Router::new();
     for route in ROUTES.iter().filter(|route| route.port == port) {
         // A plain service, because the future of an axum handler would add a kibibyte to every waiting request.
@@ -205,7 +204,7 @@ fn with_request_names(app: &App, caller: &Caller, mut problem: Problem) -> Probl
     }
     let reader = match caller {
         Caller::Known(caller, _) => Some(caller.as_ref()),
-        Caller::Courier => None,
+        Caller::Operator => None,
         Caller::Anyone | Caller::Anonymous(_) => return problem,
     };
     let state = app.reader.state();
@@ -274,8 +273,8 @@ async fn admit(
 fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<RequestSlot>, Problem> {
     let limiter = match route.access {
         Access::Open => return Ok(None),
-        Access::Known => app.public_limiter(),
-        Access::Courier => app.internal_limiter(),
+        Access::Known => &app.public_limiter,
+        Access::Operator => &app.internal_limiter,
     };
     let (address, connection) = (RemoteAddress::from_head(head), head.extensions.get::<Connection>());
     let is_proxy = connection.is_some_and(|connection| connection.is_proxy(address));
@@ -416,7 +415,7 @@ async fn authenticate(app: &App, route: &Route, head: &Parts) -> Result<Caller, 
     match route.access {
         Access::Open => Ok(Caller::Anyone),
         // The internal port's TLS handshake only accepts the operator's client certificate.
-        Access::Courier => Ok(Caller::Courier),
+        Access::Operator => Ok(Caller::Operator),
         Access::Known => login::log_in(&app.authenticator, route, head).await,
     }
 }

@@ -55,7 +55,7 @@ impl Application {
         let (caller, credential) = match &ctx.caller {
             Caller::Known(caller, credential) => (caller, Some(credential)),
             Caller::Anonymous(caller) => (caller, None),
-            Caller::Anyone | Caller::Courier => return None,
+            Caller::Anyone | Caller::Operator => return None,
         };
         let is_person = || {
             let (login, cluster) = (&caller.login, app.reader.state().cluster());

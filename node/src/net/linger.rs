@@ -7,7 +7,6 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-pub use crate::compat::net_linger::*;
 use axum::body::Body;
 use bytes::Bytes;
 use http::header::EXPECT;
@@ -26,20 +25,12 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_KEEP_ALIVE_BYTES: u64 = 64 << 10;
 
 /// The part of a request body that the handler did not read.
-pub struct UnreadBody {
+pub(crate) struct UnreadBody {
     receiver: Option<oneshot::Receiver<Body>>,
     expects_continue: bool,
 }
 
 impl UnreadBody {
-    /// Reads and discards the rest of the body, within time limits. Call this after the handler has dropped
-    /// the request.
-    pub async fn discard(self) {
-        if let Some(drain) = self.into_drain() {
-            drain.run().await;
-        }
-    }
-
     /// Returns `None` if nothing is left to read. Call this after the handler has dropped the request.
     pub(super) fn into_drain(self) -> Option<Drain> {
         let body = self.receiver?.try_recv().ok().filter(|body| !body.is_end_stream())?;
@@ -72,7 +63,7 @@ impl Drain {
 }
 
 /// Wraps the body so that its unread part is handed back when the handler drops it. Skipped for HTTP/2.
-pub fn track_unread_body(request: Request<Body>) -> (Request<Body>, UnreadBody) {
+pub(crate) fn track_unread_body(request: Request<Body>) -> (Request<Body>, UnreadBody) {
     let mut unread = UnreadBody {
         receiver: None,
         expects_continue: false,
@@ -140,8 +131,10 @@ mod tests {
 
     use super::*;
 
-    fn unread_body(frames: impl futures::Stream<Item = Result<Bytes, axum::Error>> + Send + 'static) -> UnreadBody {
-        track_unread_body(Request::new(Body::from_stream(frames))).1
+    async fn drain(frames: impl futures::Stream<Item = Result<Bytes, axum::Error>> + Send + 'static) {
+        let (request, unread) = track_unread_body(Request::new(Body::from_stream(frames)));
+        drop(request);
+        unread.into_drain().expect("the body is unread").run().await;
     }
 
     #[tokio::test]
@@ -152,7 +145,7 @@ mod tests {
             counted.fetch_add(1, Ordering::SeqCst);
             Ok(chunk.clone())
         });
-        unread_body(chunks).discard().await;
+        drain(chunks).await;
         assert_eq!(sent.load(Ordering::SeqCst), 200);
     }
 
@@ -166,7 +159,7 @@ mod tests {
             tokio::time::sleep(STALL_TIMEOUT / 4).map(|()| Ok(Bytes::from_static(b"x")))
         });
         let stopped = stream::iter([Ok(Bytes::from_static(b"x"))]).chain(stream::pending());
-        let both = futures::future::join(unread_body(slow).discard(), unread_body(stopped).discard());
+        let both = futures::future::join(drain(slow), drain(stopped));
         let ended = timeout(DRAIN_TIMEOUT, both).await;
         assert!(ended.is_ok(), "a stalled client is abandoned");
         assert_eq!(sent.load(Ordering::SeqCst), 5, "the slow client is drained");

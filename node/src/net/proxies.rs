@@ -27,7 +27,7 @@ impl TrustedProxies {
 
     /// Returns the client's address: the rightmost `X-Forwarded-For` hop that is not a trusted proxy, because a client
     /// can forge anything left of it. If the header runs out or is malformed, returns the last trusted hop.
-    pub fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+    pub(crate) fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         if !self.contains(peer) {
             return peer;
         }

@@ -8,11 +8,11 @@ use crate::auth::certificates::CertificateChain;
 
 /// The client address of a request: the peer of its connection, or the address that trusted proxies forwarded.
 #[derive(Clone, Copy, Debug)]
-pub struct RemoteAddress(pub IpAddr);
+pub(crate) struct RemoteAddress(pub IpAddr);
 
 impl RemoteAddress {
     /// Returns the client address recorded in a request's extensions, or `0.0.0.0` if there is none.
-    pub fn from_head(head: &Parts) -> IpAddr {
+    pub(crate) fn from_head(head: &Parts) -> IpAddr {
         let address = head.extensions.get::<Self>().map(|Self(address)| *address);
         address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
     }
@@ -20,7 +20,7 @@ impl RemoteAddress {
 
 /// The client's certificate chain from the TLS handshake, attached to each request on the connection.
 #[derive(Clone, Debug)]
-pub struct PeerCertificates(pub CertificateChain);
+pub(crate) struct PeerCertificates(pub CertificateChain);
 
 /// Marks a request that reached the node over TLS.
 #[derive(Clone, Copy, Debug)]

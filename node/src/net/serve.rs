@@ -1,6 +1,6 @@
 //! The accept loop used by every port: connection limits, optional TLS, and graceful shutdown.
 
-pub mod connections;
+pub(crate) mod connections;
 mod direct_response;
 mod http_connection;
 mod response_body;
@@ -29,7 +29,6 @@ use super::proxies::{TrustedProxies, is_sidecar};
 use super::remote::{PeerCertificates, RemoteAddress};
 use super::tls::{Reloadable, handshake_failure_reason};
 use crate::auth::certificates::CertificateChain;
-pub use crate::compat::net_serve::*;
 use crate::telemetry::metrics::Metrics;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,7 +42,7 @@ const DISCONNECT_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// HTTP/2 flow control windows: how many bytes a client may send that no handler has read yet.
 #[derive(Clone, Copy, Debug)]
-pub struct FlowControlWindows {
+pub(crate) struct FlowControlWindows {
     stream: usize,
     connection: usize,
 }
@@ -51,7 +50,7 @@ pub struct FlowControlWindows {
 impl FlowControlWindows {
     /// Windows for handlers that read the body immediately: a stream's window fits the largest body, and a connection's
     /// fits two.
-    pub const WIDE: Self = Self {
+    pub(crate) const WIDE: Self = Self {
         stream: 2 << 20,
         connection: 4 << 20,
     };
@@ -59,14 +58,14 @@ impl FlowControlWindows {
     /// Windows for handlers that may wait for the memory budget before reading the body. A waiting request buffers
     /// little. All streams together cannot fill the connection's window, which would stall the requests that hold the
     /// budget.
-    pub const NARROW: Self = Self {
+    pub(crate) const NARROW: Self = Self {
         stream: 64 << 10,
         connection: 2 * limits::STREAMS_PER_CONNECTION.value * (64 << 10),
     };
 }
 
 /// A bound port and everything needed to serve it.
-pub struct Listener {
+pub(crate) struct Listener {
     /// The port's name in logs and metrics.
     pub name: &'static str,
     pub socket: TcpListener,
@@ -82,14 +81,14 @@ pub struct Listener {
 }
 
 /// Binds a port. An unspecified address listens on both IPv4 and IPv6.
-pub async fn bind(address: SocketAddr) -> io::Result<(TcpListener, SocketAddr)> {
+pub(crate) async fn bind(address: SocketAddr) -> io::Result<(TcpListener, SocketAddr)> {
     let socket = confman_api::listen::bind(address).await?;
     let bound = socket.local_addr()?;
     Ok((socket, bound))
 }
 
 /// Accepts connections until `stop` is cancelled, then lets each finish its current requests. `tasks` tracks them.
-pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationToken) {
+pub(crate) async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationToken) {
     let pool = ConnectionPool::new(listener.limits);
     serve_in_pool(listener, pool, tasks, stop).await;
 }

@@ -25,9 +25,9 @@ use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
 pub use self::files::TlsDirectory;
 use self::files::TlsMaterial;
-pub use self::reload::{NodeCertificate, PublicCertificate, Reloadable};
+pub(crate) use self::reload::PublicCertificate;
+pub use self::reload::{NodeCertificate, Reloadable};
 use crate::auth::certificates::{ClientCa, OptionalClientCertVerifier};
-pub use crate::compat::net_tls::*;
 
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
@@ -53,8 +53,7 @@ pub enum TlsError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CertificateRole {
     Node,
-    /// The operator.
-    Courier,
+    Operator,
 }
 
 impl CertificateRole {
@@ -62,7 +61,7 @@ impl CertificateRole {
     pub fn uri(self, cluster_id: &ClusterId) -> String {
         let name = match self {
             Self::Node => "node",
-            Self::Courier => "courier",
+            Self::Operator => "courier",
         };
         format!("spiffe://confman.io/{cluster_id}/{name}")
     }
@@ -120,7 +119,7 @@ impl NodeTls {
 
     /// Builds the server configuration of the internal port, which accepts only this cluster's operator.
     fn internal_server_config(&self) -> Result<Arc<ServerConfig>, TlsError> {
-        self.mutual_tls_server_config(CertificateRole::Courier, &[b"h2", b"http/1.1"])
+        self.mutual_tls_server_config(CertificateRole::Operator, &[b"h2", b"http/1.1"])
     }
 
     fn mutual_tls_server_config(
@@ -163,7 +162,7 @@ fn public_server_config(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Res
 
 /// Returns the metric label that describes why a TLS handshake failed.
 #[expect(clippy::wildcard_enum_match_arm, reason = "rustls adds reasons from time to time")]
-pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
+pub(crate) fn handshake_failure_reason(error: &io::Error) -> &'static str {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
     match inner {
         Some(rustls::Error::NoCertificatesPresented) => "no-certificate",
@@ -179,7 +178,7 @@ pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
 }
 
 /// Returns `true` if `certificate` is valid for `host`, which is a DNS name or an IP address.
-pub fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
+pub(crate) fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     let Ok(name) = ServerName::try_from(host) else {
         return false;
     };

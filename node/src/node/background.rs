@@ -19,13 +19,13 @@ impl Components {
         }
         tracker.spawn(Arc::clone(&self.app.authenticator).refresh_periodically(stop()));
         if let Some(file) = &options.sealing_keys {
-            let secrets = self.app.validator().secrets().clone();
+            let secrets = self.app.validator.secrets().clone();
             tracker.spawn(secrets.reload_periodically(file.clone(), self.app.reporter.clone(), stop()));
         }
 
         let (raft, stats) = (|| self.raft.clone(), || self.store.stats.clone());
         let (reader, proposer) = (|| self.store.reader.clone(), || self.proposer.clone());
-        let (reporter, disk_space) = (|| self.app.reporter.clone(), || self.app.disk_space().clone());
+        let (reporter, disk_space) = (|| self.app.reporter.clone(), || self.app.disk_space.clone());
 
         let log_bytes = options.snapshot_log_bytes;
         tracker.spawn(snapshots::run(raft(), stats(), SnapshotOptions { log_bytes }, stop()));
@@ -57,15 +57,10 @@ impl Components {
         tracker.spawn(upgrade);
 
         tracker.spawn(self.app.backups.clone().run(leading(), stop()));
-        tracker.spawn(schedule::run(
-            self.app.validator().clone(),
-            proposer(),
-            leading(),
-            stop(),
-        ));
+        tracker.spawn(schedule::run(self.app.validator.clone(), proposer(), leading(), stop()));
 
         let sweeper = sweep::Sweeper {
-            validator: self.app.validator().clone(),
+            validator: self.app.validator.clone(),
             proposer: proposer(),
             stats: stats(),
             disk_space: disk_space(),
@@ -84,14 +79,14 @@ impl Components {
         tracker.spawn(admin_recovery::run(options.data_dir.clone(), proposer(), stop()));
         let (secrets_dir, proxy) = (options.forge_secrets_dir.clone(), options.egress_proxy.clone());
         let checker = pull_requests::Checker {
-            validator: self.app.validator().clone(),
+            validator: self.app.validator.clone(),
             proposer: proposer(),
             forges: Forges::new(secrets_dir, proxy, self.app.metrics.clone(), options.memory),
             metrics: self.app.metrics.clone(),
         };
         tracker.spawn(pull_requests::run(checker, leading(), stop()));
 
-        let (validator, preloaded) = (self.app.validator().clone(), self.app.preloaded_marks.clone());
+        let (validator, preloaded) = (self.app.validator.clone(), self.app.preloaded_marks.clone());
         tracker.spawn(crate::tasks::secret_marks::run(validator, preloaded, stop()));
         tracker.spawn(self.app.rotation.clone().run(proposer(), leading(), stop()));
 

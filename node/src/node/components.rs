@@ -96,7 +96,12 @@ impl Components {
 
         let clock = CheckedClock::default();
         let stats = store.stats.clone();
-        let checks = LeaderChecks::new(validator.clone(), disk_space.clone(), clock.clone(), stats.clone());
+        let checks = LeaderChecks {
+            validator: validator.clone(),
+            disk_space: disk_space.clone(),
+            clock: clock.clone(),
+            stats: stats.clone(),
+        };
         let proposer = Proposer::start(raft.clone(), forwarder, checks, metrics.clone(), apply_timings);
 
         let (local, stop) = (store.reader.clone(), background_tasks.stop.clone());
@@ -140,23 +145,23 @@ impl Components {
             proposer: proposer.clone(),
             bootstrap: bootstrap.clone(),
             raft: raft.clone(),
-            judge: validator.clone(),
+            validator: validator.clone(),
             reporter,
             membership,
             backups,
-            room: disk_space,
+            disk_space,
             stats: store.stats.clone(),
             authenticator,
             rotation: RotationTracker::with_validator(validator, metrics.clone()),
             metrics,
-            public_places: ConcurrencyLimiter::new(),
-            internal_places: ConcurrencyLimiter::new(),
+            public_limiter: ConcurrencyLimiter::new(),
+            internal_limiter: ConcurrencyLimiter::new(),
             bodies: Shares::new(options.memory.request_body_bytes()),
             views: ViewCache::new(options.memory.view_cache_bytes()),
             reader_log,
             reader_lists: Semaphore::new(2),
             parses: Arc::new(Semaphore::new(limits::CONCURRENT_PARSES.value)),
-            audit_walks: Arc::new(Semaphore::new(limits::CONCURRENT_AUDIT_SCANS.value)),
+            audit_permits: Arc::new(Semaphore::new(limits::CONCURRENT_AUDIT_SCANS.value)),
             sample_users: std::sync::OnceLock::new(),
             started: Instant::now(),
             stopping,

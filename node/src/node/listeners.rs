@@ -120,7 +120,7 @@ impl Components {
             freshness: self.freshness.clone(),
             reporter: self.app.reporter.clone(),
             membership: self.app.membership.clone(),
-            ballot: self.vote_gate.clone(),
+            vote_gate: self.vote_gate.clone(),
             forwarded: Shares::new(self.app.bodies.total()),
             stop: self.background_tasks.stop.clone(),
         })

@@ -36,7 +36,6 @@ use super::Raft;
 use super::peers::{Peers, send_hello};
 use super::propose::{Proposer, WriteOrigin};
 use super::wire::{Frame, HelloRequest, HelloResponse};
-pub use crate::compat::raft_bootstrap::*;
 
 /// How long to wait for a new cluster's first election; long enough for a busy machine.
 const FIRST_LEADER_TIMEOUT: Duration = Duration::from_secs(15);
@@ -88,7 +87,7 @@ impl Bootstrap {
 
     /// Writes the cluster ID to the identity file once the state has one, so that the volume can never serve another
     /// cluster.
-    pub async fn persist_cluster_id(self, stop: CancellationToken) {
+    pub(crate) async fn persist_cluster_id(self, stop: CancellationToken) {
         let BootstrapParts { state, identity, .. } = &self.inner.parts;
         let mut applied = state.watch_applied_position();
         loop {

@@ -1,13 +1,12 @@
 //! Classifies failed RPCs to peers, and converts them to openraft's errors.
 
-pub use crate::compat::raft_call_error::*;
 use confman_store::{CodecError, TypeConfig};
 use openraft::AnyError;
 use openraft::errors::{NetworkError, RPCError, StreamingError, Unreachable};
 use tonic::{Code, Status};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PeerCallError {
+pub(crate) enum PeerCallError {
     /// There is no connection: nothing was sent.
     #[error("no connection: {0}")]
     NotConnected(String),
@@ -21,7 +20,7 @@ pub enum PeerCallError {
 
 impl PeerCallError {
     /// Returns a nonzero code that identifies the variant, so that it can be stored in an atomic.
-    pub const fn kind(&self) -> u8 {
+    pub(crate) const fn kind(&self) -> u8 {
         match self {
             Self::NotConnected(_) => 1,
             Self::Refused(_) => 2,

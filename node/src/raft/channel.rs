@@ -39,7 +39,7 @@ pub struct Connector {
 
 /// The connections to one peer. Each connects on first use, and reconnects when it breaks.
 #[derive(Clone)]
-pub struct PeerChannels {
+pub(crate) struct PeerChannels {
     pub append: Channel,
     /// Carries heartbeats, votes, read index requests and leadership transfers.
     pub control: Channel,
@@ -59,7 +59,7 @@ impl Connector {
     }
 
     /// Creates the four channels to the peer at `address`, given as `host:port`.
-    pub fn channels(&self, address: &str) -> Result<PeerChannels, tonic::transport::Error> {
+    pub(crate) fn channels(&self, address: &str) -> Result<PeerChannels, tonic::transport::Error> {
         Ok(PeerChannels {
             append: self.channel(address)?,
             control: self.channel(address)?,
@@ -114,6 +114,6 @@ async fn open(address: impl ToSocketAddrs, host: &str, tls: Option<Arc<ClientCon
 }
 
 /// Strips the brackets from an IPv6 host, as certificates name it without them.
-pub fn without_brackets(host: &str) -> &str {
+pub(crate) fn without_brackets(host: &str) -> &str {
     host.trim_start_matches('[').trim_end_matches(']')
 }

@@ -15,7 +15,6 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-pub use crate::compat::raft_clock_skew::*;
 use crate::raft::clock_jump::{JumpDetector, MAX_JUMP, uptime_ms};
 use crate::raft::report::Reporter;
 use crate::raft::wire::MemberReport;
@@ -73,7 +72,7 @@ impl Comparison {
 
 impl CheckedClock {
     /// Returns the current time. If the clock cannot be trusted, requests a new comparison and returns `None`.
-    pub fn trusted_now(&self) -> Option<Timestamp> {
+    pub(crate) fn trusted_now(&self) -> Option<Timestamp> {
         let (now, verified_at) = (time::now(), *self.inner.verified_at.lock());
         let trusted = verified_at.and_then(|comparison| comparison.time_at(now));
         if trusted.is_none() {
@@ -83,7 +82,7 @@ impl CheckedClock {
     }
 
     /// Periodically compares the clock with the other voters' clocks, until `stop` is cancelled.
-    pub async fn run_skew_checks(self, raft: Raft, reporter: Reporter, stop: CancellationToken) {
+    pub(crate) async fn run_skew_checks(self, raft: Raft, reporter: Reporter, stop: CancellationToken) {
         loop {
             let others = reporter.fetch_other_voter_reports().await;
             // An empty list can also mean that Raft is not running or that this node has not joined yet, hence the

@@ -21,11 +21,10 @@ use tokio_util::sync::CancellationToken;
 use super::propose::Proposer;
 use super::report::Reporter;
 use super::wire::MemberReport;
-pub use crate::compat::raft_comparison::*;
 use crate::telemetry::metrics::Metrics;
 
 /// The dependencies of the periodic consistency check in `run`.
-pub struct ConsistencyChecker {
+pub(crate) struct ConsistencyChecker {
     /// Provides the log index that each member had stored at the last consistency check.
     pub state: StateReader,
     pub reporter: Reporter,
@@ -34,7 +33,7 @@ pub struct ConsistencyChecker {
 }
 
 /// Runs a consistency check every `interval` while this node leads, until `stop` is cancelled.
-pub async fn run(
+pub(crate) async fn run(
     checker: ConsistencyChecker,
     interval: Duration,
     leading: watch::Receiver<bool>,

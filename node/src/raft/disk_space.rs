@@ -11,7 +11,6 @@ use confman_store::types::NodeId;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-pub use crate::compat::raft_disk_space::*;
 use crate::raft::wire::MemberReport;
 
 /// How often free space is measured. Even at full write speed, the log grows by much less than the reserve in this
@@ -62,12 +61,12 @@ impl DiskSpace {
     }
 
     /// Returns `true` while the leader must reject writes, because its own volume or too many others are almost full.
-    pub fn is_low(&self) -> bool {
+    pub(crate) fn is_low(&self) -> bool {
         self.is_low_locally() || self.inner.quorum_is_low.load(Ordering::Relaxed)
     }
 
     /// Returns `true` while this node's own volume is almost full.
-    pub fn is_low_locally(&self) -> bool {
+    pub(crate) fn is_low_locally(&self) -> bool {
         self.inner.is_low.load(Ordering::Relaxed)
     }
 
@@ -130,7 +129,7 @@ impl DiskSpace {
     }
 
     /// Measures the local volume periodically, until `stop` is cancelled.
-    pub async fn poll_local_volume(self, stop: CancellationToken) {
+    pub(crate) async fn poll_local_volume(self, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {

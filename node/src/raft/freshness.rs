@@ -43,18 +43,18 @@ impl State {
 
 impl Freshness {
     /// Records the commit index of a leader's message, which is valid even if the message is rejected.
-    pub fn record_commit(&self, commit: u64) {
+    pub(crate) fn record_commit(&self, commit: u64) {
         let mut state = self.state.lock();
         state.max_commit = state.max_commit.max(commit);
     }
 
     /// The highest commit index reported by any leader, or 0.
-    pub fn max_commit_index(&self) -> u64 {
+    pub(crate) fn max_commit_index(&self) -> u64 {
         self.state.lock().max_commit
     }
 
     /// Records that an accepted leader message carried the index `commit`, while this node had applied up to `applied`.
-    pub fn record_accepted(&self, commit: u64, received_at: Instant, applied: u64) {
+    pub(crate) fn record_accepted(&self, commit: u64, received_at: Instant, applied: u64) {
         let mut state = self.state.lock();
         state.advance(applied);
         if applied >= commit {
@@ -65,7 +65,7 @@ impl Freshness {
     }
 
     /// Returns the age of the state at index `applied`, or `None` if it has not been current since startup.
-    pub fn age(&self, applied: u64) -> Option<Duration> {
+    pub(crate) fn age(&self, applied: u64) -> Option<Duration> {
         let mut state = self.state.lock();
         state.advance(applied);
         state.fresh_at.map(|at| at.elapsed())

@@ -16,7 +16,6 @@ use tokio_util::sync::CancellationToken;
 use super::Raft;
 use super::disk_space::DiskSpace;
 use super::report::Reporter;
-pub use crate::compat::raft_leader_transfer::*;
 
 /// How long to keep trying a leadership transfer. The last attempt cannot be cancelled, and may still complete later.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -35,7 +34,7 @@ const MAX_QUEUED_BYTES: u64 = 128 << 20;
 
 /// Transfers leadership to the best eligible voter, and returns the new leader. Returns `None` if this node does not
 /// lead, there is no candidate, or the transfer times out.
-pub async fn transfer_leadership(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+pub(crate) async fn transfer_leadership(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     transfer_leadership_to(raft, find_successor(raft, is_eligible).await?).await
 }
 
@@ -63,7 +62,7 @@ pub(crate) async fn passes_probe(raft: &Raft, id: NodeId) -> bool {
 }
 
 /// Transfers leadership to `successor`, and returns the node that actually became leader.
-pub async fn transfer_leadership_to(raft: &Raft, successor: NodeId) -> Option<NodeId> {
+pub(crate) async fn transfer_leadership_to(raft: &Raft, successor: NodeId) -> Option<NodeId> {
     tracing::info!(successor, "transferring leadership");
     let deadline = Instant::now() + TRANSFER_TIMEOUT;
     let mut term = raft.metrics().borrow_watched().current_term;
@@ -96,13 +95,13 @@ pub async fn transfer_leadership_to(raft: &Raft, successor: NodeId) -> Option<No
 
 /// Returns `true` if the disk queue is too long to accept more writes. Followers keep committing while the leader's
 /// disk hangs, so the unwritten entries would pile up in its memory.
-pub fn is_disk_behind(stats: &StoreStats) -> bool {
+pub(crate) fn is_disk_behind(stats: &StoreStats) -> bool {
     stats.queued_bytes() > MAX_QUEUED_BYTES
 }
 
 /// Transfers leadership whenever the disk queue stays over its limit, until `stop` is cancelled. Heartbeats need no
 /// disk, so this node would otherwise keep leading while it rejects writes.
-pub async fn transfer_on_stalled_disk(raft: Raft, stats: StoreStats, stop: CancellationToken) {
+pub(crate) async fn transfer_on_stalled_disk(raft: Raft, stats: StoreStats, stop: CancellationToken) {
     let mut was_behind = false;
     while stop.run_until_cancelled(sleep(LIVENESS_WINDOW)).await.is_some() {
         let is_behind = is_disk_behind(&stats);
@@ -138,7 +137,7 @@ pub(crate) async fn transfer_on_low_disk_space(
 /// Transfers leadership whenever `unreadable` signals that this node's snapshot cannot be read, since it then cannot
 /// bring a new member up to date. The node keeps running: one member is already out of sync, so the cluster needs this
 /// node's vote.
-pub async fn transfer_on_unreadable_snapshot(raft: Raft, unreadable: Arc<Notify>, stop: CancellationToken) {
+pub(crate) async fn transfer_on_unreadable_snapshot(raft: Raft, unreadable: Arc<Notify>, stop: CancellationToken) {
     while stop.run_until_cancelled(unreadable.notified()).await.is_some() {
         transfer_leadership(&raft, |_| true).await;
         stop.run_until_cancelled(sleep(TRANSFER_COOLDOWN)).await;
@@ -156,7 +155,7 @@ async fn wait_for_other_leader(raft: &Raft, timeout: Duration) -> Option<NodeId>
 }
 
 /// Returns `true` if voter `id` responded recently and is nearly up to date.
-pub fn can_lead(raft: &Raft, id: NodeId) -> bool {
+pub(crate) fn can_lead(raft: &Raft, id: NodeId) -> bool {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
     let matched = matched_index(&metrics, id).unwrap_or(0);
@@ -170,7 +169,7 @@ fn responded_recently(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> bool {
 
 /// Returns the eligible, recently responsive voter with the highest matched index. Returns `None` if there is none, or
 /// if this node does not lead.
-pub fn best_successor(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+pub(crate) fn best_successor(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     best_successor_in(&raft.metrics().borrow_watched(), is_eligible)
 }
 

@@ -7,24 +7,23 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::Raft;
-pub use crate::compat::raft_leadership::*;
 
 /// The leader known to this node, which may be this node itself.
-pub fn current_leader(raft: &Raft) -> Option<(NodeId, Member)> {
+pub(crate) fn current_leader(raft: &Raft) -> Option<(NodeId, Member)> {
     let metrics = raft.server_metrics();
     let metrics = metrics.borrow_watched();
     let id = metrics.current_leader?;
     Some((id, metrics.membership_config.get_node(&id)?.clone()))
 }
 
-pub fn is_member(raft: &Raft, id: NodeId) -> bool {
+pub(crate) fn is_member(raft: &Raft, id: NodeId) -> bool {
     let metrics = raft.server_metrics();
     metrics.borrow_watched().membership_config.get_node(&id).is_some()
 }
 
 /// Publishes on `leading` whether this node leads, until `stop` is cancelled. A partitioned leader learns late that it
 /// was replaced, so work gated on this must be safe to do twice.
-pub async fn publish_is_leader(raft: Raft, leading: watch::Sender<bool>, stop: CancellationToken) {
+pub(crate) async fn publish_is_leader(raft: Raft, leading: watch::Sender<bool>, stop: CancellationToken) {
     let mut metrics = raft.server_metrics();
     loop {
         let is_leader = {

@@ -20,7 +20,6 @@ use tokio::time::Instant;
 use super::Raft;
 use super::peers::{Peers, send_hello};
 use super::wire::HelloResponse;
-pub use crate::compat::raft_log_integrity::*;
 
 /// How long a node waits for a majority before it starts without voting.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -42,21 +41,21 @@ pub struct LogLossError {
 
 /// Keeps this node from voting until its log is confirmed intact. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub struct VoteGate(Arc<AtomicBool>);
+pub(crate) struct VoteGate(Arc<AtomicBool>);
 
 impl VoteGate {
-    pub fn open(&self) {
+    pub(crate) fn open(&self) {
         self.0.store(true, Ordering::Release);
     }
 
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.0.load(Ordering::Acquire)
     }
 }
 
 /// The Raft state found on this node's volume at startup.
 #[derive(Clone, Debug, Default)]
-pub struct PersistedRaftState {
+pub(crate) struct PersistedRaftState {
     /// Index of the last log entry, or 0.
     last_index: u64,
     term: u64,
@@ -69,7 +68,7 @@ impl PersistedRaftState {
     ///
     /// # Errors
     /// Fails if the storage cannot be read.
-    pub async fn read(log: &mut LogStore, state_machine: &mut StateMachine) -> io::Result<Self> {
+    pub(crate) async fn read(log: &mut LogStore, state_machine: &mut StateMachine) -> io::Result<Self> {
         let last = log.get_log_state().await?.last_log_id;
         let vote = log.read_vote().await?;
         let (applied, in_state) = state_machine.applied_state().await?;
@@ -87,7 +86,7 @@ impl PersistedRaftState {
     }
 
     /// Returns `true` if this node has ever been a member or voted.
-    pub fn was_used(&self) -> bool {
+    pub(crate) fn was_used(&self) -> bool {
         self.last_index > 0 || self.term > 0 || self.member_count() > 0
     }
 
@@ -100,7 +99,7 @@ impl PersistedRaftState {
     ///
     /// # Errors
     /// Fails if a member knows of entries that this node has lost.
-    pub async fn confirm_log_intact(&self, peers: &Peers) -> Result<bool, LogLossError> {
+    pub(crate) async fn confirm_log_intact(&self, peers: &Peers) -> Result<bool, LogLossError> {
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         loop {
             let responses = self.query_members(peers).await;
@@ -117,7 +116,7 @@ impl PersistedRaftState {
 
     /// Keeps checking after [`Self::confirm_log_intact`] found no majority. Meanwhile the node accepts entries from a
     /// leader, but neither votes nor campaigns. Shuts Raft down if entries turn out to be lost.
-    pub fn check_before_voting(
+    pub(crate) fn check_before_voting(
         mut self,
         raft: Raft,
         mut log: LogStore,

@@ -39,7 +39,6 @@ use super::leader_transfer;
 use super::leadership::{current_leader, is_member};
 use super::peers::{Peers, send_hello};
 use super::wire::{Frame, HelloResponse, MembershipAsk, MembershipRequest, MembershipResponse};
-pub use crate::compat::raft_membership::*;
 
 /// Timeout for a change that is forwarded to the leader.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(15);
@@ -120,7 +119,7 @@ impl MembershipManager {
     }
 
     /// Performs a change requested by `by`, if this node leads.
-    pub async fn change_as_leader(
+    pub(crate) async fn change_as_leader(
         &self,
         change: &MembershipAsk,
         by: &str,

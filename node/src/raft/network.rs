@@ -24,7 +24,6 @@ use tonic::{Status, Streaming};
 use super::call_error::PeerCallError;
 use super::peers::{MemberClients, PeerHealth, Peers};
 use super::wire::{Frame, SnapshotFilesThere};
-pub use crate::compat::raft_network::*;
 
 /// An append stream is abandoned if it stays silent for two of these windows while a response is outstanding.
 const IDLE_WINDOW: Duration = Duration::from_secs(3);

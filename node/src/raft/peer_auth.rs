@@ -17,7 +17,6 @@ use super::channel::without_brackets;
 use super::freshness::Freshness;
 use super::peer_ips::PeerIps;
 use super::wire::sender_id;
-pub use crate::compat::raft_peer_auth::*;
 use crate::net::remote::{PeerCertificates, RemoteAddress};
 use crate::net::tls::is_for_host;
 use crate::telemetry::metrics::Metrics;
@@ -28,7 +27,7 @@ const MAX_MEMBERSHIP_AGE: Duration = Duration::from_secs(3);
 
 /// A gRPC interceptor that checks each sender against the membership. Cheap to clone.
 #[derive(Clone)]
-pub struct PeerAuthInterceptor {
+pub(crate) struct PeerAuthInterceptor {
     raft: Raft,
     state: StateReader,
     freshness: Freshness,
@@ -37,7 +36,7 @@ pub struct PeerAuthInterceptor {
 }
 
 impl PeerAuthInterceptor {
-    pub fn new(raft: Raft, state: StateReader, freshness: Freshness, metrics: Metrics) -> Self {
+    pub(crate) fn new(raft: Raft, state: StateReader, freshness: Freshness, metrics: Metrics) -> Self {
         Self {
             raft,
             state,

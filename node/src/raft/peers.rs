@@ -18,7 +18,6 @@ use super::channel::{Connector, PeerChannels};
 use super::service::bootstrap_client::BootstrapClient;
 use super::service::peer_client::PeerClient;
 use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse, LocalPeer, MAX_FRAME_BYTES};
-pub use crate::compat::raft_peers::*;
 
 /// Timeout of one `Hello` RPC. During bootstrap, the operator's next request retries the call.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
@@ -62,16 +61,16 @@ impl Peers {
         }
     }
 
-    pub fn local_node(&self) -> &LocalPeer {
+    pub(crate) fn local_node(&self) -> &LocalPeer {
         &self.local_node
     }
 
-    pub fn connector(&self) -> &Connector {
+    pub(crate) fn connector(&self) -> &Connector {
         &self.connector
     }
 
     /// Returns the signal that fires whenever this node fails to read its snapshot for a peer that needs it.
-    pub fn unreadable_snapshot_signal(&self) -> Arc<Notify> {
+    pub(crate) fn unreadable_snapshot_signal(&self) -> Arc<Notify> {
         Arc::clone(&self.unreadable_snapshot)
     }
 
@@ -94,7 +93,7 @@ impl Peers {
     }
 
     /// The highest committed index that `id` acknowledged while this node led; 0 if it has not led since startup.
-    pub fn acked_index(&self, id: NodeId) -> u64 {
+    pub(crate) fn acked_index(&self, id: NodeId) -> u64 {
         let entries = self.entries.lock();
         let matching = entries.iter().filter(|((peer, _), _)| *peer == id);
         let acked = matching.map(|(_, entry)| entry.health.acked_index.load(Ordering::Relaxed));
@@ -159,7 +158,7 @@ impl PeerHealth {
         }
     }
 
-    pub fn record_success(&self) {
+    pub(crate) fn record_success(&self) {
         // Usually already 0; a plain load avoids taking the cache line from other threads.
         if self.failure_kind.load(Ordering::Relaxed) != 0 && self.failure_kind.swap(0, Ordering::Relaxed) != 0 {
             tracing::info!(peer = self.node_id, address = self.address, "a peer answers again");
@@ -168,11 +167,11 @@ impl PeerHealth {
 
     /// Records that the peer has the log up to the committed entry `index`. Uncommitted entries do not count, because
     /// they may be truncated.
-    pub fn record_acked(&self, index: u64) {
+    pub(crate) fn record_acked(&self, index: u64) {
         self.acked_index.fetch_max(index, Ordering::Relaxed);
     }
 
-    pub fn record_failure(&self, error: &PeerCallError) {
+    pub(crate) fn record_failure(&self, error: &PeerCallError) {
         let kind = error.kind();
         if self.failure_kind.swap(kind, Ordering::Relaxed) != kind {
             tracing::warn!(peer = self.node_id, address = self.address, %error, "a peer does not answer");

@@ -17,7 +17,7 @@ use std::time::Instant;
 use confman_api::limits;
 use confman_core::idempotency::Idempotency;
 use confman_core::ids::{NamespacePath, RequestId};
-use confman_core::proposal::{Command, Proposal, PublishHeld};
+use confman_core::proposal::{Command, Proposal, PublishWaiting};
 use confman_replication::leader::{Leader, wait_for_metrics_change};
 pub use confman_replication::write::ProposeError;
 use confman_replication::write::{RetryAction, RetryPolicy, WriteAttempt, WriteResult};
@@ -34,7 +34,6 @@ use self::group_commit::GroupCommit;
 use super::clock_skew::CheckedClock;
 use super::disk_space::DiskSpace;
 use crate::auth::credential::Credential;
-pub use crate::compat::raft_propose::*;
 use crate::raft::forward::{Forwarder, write_timeouts};
 use crate::raft::wire::ForwardedWrite;
 use crate::raft::{Raft, leadership};
@@ -78,37 +77,14 @@ struct Inner {
 
 /// The checks that the leader runs before it appends a write.
 pub struct LeaderChecks {
-    /// The command validator; use `Self::validator`. The field keeps its released name.
-    #[doc(hidden)]
-    pub judge: Validator,
-    /// The disk space monitor; use `Self::disk_space`. The field keeps its released name.
-    #[doc(hidden)]
-    pub room: DiskSpace,
+    /// Checks commands against schemas and encrypts secret values.
+    pub validator: Validator,
+    /// Reports when writes must be rejected because volumes are almost full.
+    pub disk_space: DiskSpace,
     /// Supplies the timestamp, unless this node's clock is skewed.
     pub clock: CheckedClock,
     /// Reports how many bytes are waiting to be written to disk.
     pub stats: StoreStats,
-}
-
-impl LeaderChecks {
-    pub fn new(validator: Validator, disk_space: DiskSpace, clock: CheckedClock, stats: StoreStats) -> Self {
-        Self {
-            judge: validator,
-            room: disk_space,
-            clock,
-            stats,
-        }
-    }
-
-    /// The validator that checks commands against schemas and encrypts secret values.
-    pub fn validator(&self) -> &Validator {
-        &self.judge
-    }
-
-    /// The monitor that reports when writes must be rejected because volumes are almost full.
-    pub fn disk_space(&self) -> &DiskSpace {
-        &self.room
-    }
 }
 
 impl Proposer {
@@ -126,7 +102,7 @@ impl Proposer {
                 group_commit: GroupCommit::new(raft.clone()),
                 raft,
                 forwarder,
-                inline_validator: checks.validator().inline(),
+                inline_validator: checks.validator.inline(),
                 validation_permits: Shares::new(append::MAX_BLOCKING_VALIDATIONS),
                 checks,
                 write_permits,
@@ -137,7 +113,7 @@ impl Proposer {
     }
 
     pub(crate) fn validator(&self) -> &Validator {
-        self.inner.checks.validator()
+        &self.inner.checks.validator
     }
 
     pub(crate) fn writes_in_flight(&self) -> u64 {
@@ -178,7 +154,7 @@ impl Proposer {
         span: &Span,
     ) -> Result<WriteResult, ProposeError> {
         // Check before forwarding, because a leader on an older release might not be able to decode the command.
-        let validator = self.inner.checks.validator();
+        let validator = &self.inner.checks.validator;
         if let Err(rejection) = validator.check_cluster_version(&proposal.command) {
             let (position, verdict) = (validator.applied_position(), Err(rejection));
             return Ok(WriteResult { position, verdict });
@@ -279,7 +255,7 @@ impl Proposer {
 
 /// Returns the command with which the leader takes the next step of the held request `id`.
 pub(crate) fn publish_command(id: &RequestId) -> Command {
-    Command::PublishHeld(PublishHeld {
+    Command::PublishWaiting(PublishWaiting {
         request_id: id.clone(),
         verdict: None,
         refusal: None,

@@ -21,7 +21,6 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use self::startup::PeerLeader;
-pub use crate::compat::raft_read::*;
 use crate::raft::Raft;
 use crate::raft::freshness::Freshness;
 use crate::raft::peers::Peers;
@@ -66,7 +65,7 @@ pub struct ReadPoint {
 
 impl ReadPoint {
     /// Fails if the state is older than `max_age`, or of unknown age.
-    pub fn check_max_age(self, max_age: Option<Duration>) -> Result<Self, ReadError> {
+    pub(crate) fn check_max_age(self, max_age: Option<Duration>) -> Result<Self, ReadError> {
         match max_age {
             Some(max_age) if self.age.is_none_or(|age| age > max_age) => {
                 Err(ReadError::TooStale { age: self.age, max_age })
@@ -152,7 +151,7 @@ impl Reader {
     }
 
     /// Time since the state was last known to include all committed entries; `None` if no leader has been heard from.
-    pub fn state_age(&self) -> Option<Duration> {
+    pub(crate) fn state_age(&self) -> Option<Duration> {
         self.read_point().age
     }
 

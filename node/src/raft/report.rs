@@ -66,7 +66,7 @@ impl Reporter {
         }
     }
 
-    pub fn local_report(&self) -> MemberReport {
+    pub(crate) fn local_report(&self) -> MemberReport {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let checkpoint = self.stats.replica_checkpoint();
@@ -102,7 +102,7 @@ impl Reporter {
 
     /// Returns the highest committed index that each voter is known to have on disk, as observed by this leader or as
     /// recorded in `state` by an earlier one.
-    pub fn acked_indexes(&self, state: &StateReader) -> BTreeMap<NodeId, u64> {
+    pub(crate) fn acked_indexes(&self, state: &StateReader) -> BTreeMap<NodeId, u64> {
         let applied = state.applied_position().map_or(0, |position| position.index);
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -121,7 +121,7 @@ impl Reporter {
     }
 
     /// Returns the cluster's status, with a report for each member that responds.
-    pub async fn cluster_status(&self, cluster: &ClusterRecord) -> ClusterStatusView {
+    pub(crate) async fn cluster_status(&self, cluster: &ClusterRecord) -> ClusterStatusView {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let membership = metrics.membership_config.membership();
         let reports = membership.nodes().map(|(id, member)| self.fetch_report(*id, member));
@@ -148,7 +148,7 @@ impl Reporter {
     }
 
     /// Fetches the reports of the other voters; `None` for each that does not respond.
-    pub async fn fetch_other_voter_reports(&self) -> Vec<Option<MemberReport>> {
+    pub(crate) async fn fetch_other_voter_reports(&self) -> Vec<Option<MemberReport>> {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         let voters = membership.voter_ids().filter(|id| id != self.raft.node_id());
         let members = voters.filter_map(|id| Some((id, membership.get_node(&id)?)));
@@ -156,7 +156,7 @@ impl Reporter {
     }
 
     /// Fetches the reports of all members, including this node and learners; `None` for each that does not respond.
-    pub async fn fetch_member_reports(&self) -> Vec<Option<MemberReport>> {
+    pub(crate) async fn fetch_member_reports(&self) -> Vec<Option<MemberReport>> {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         futures::future::join_all(membership.nodes().map(|(id, member)| self.fetch_report(*id, member))).await
     }
@@ -279,7 +279,7 @@ impl VoterKeySource for Reporter {
 
 impl DiskSpace {
     /// Polls the other voters' free space while this node leads, until `stop` is cancelled.
-    pub async fn poll_voters(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) {
+    pub(crate) async fn poll_voters(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(FREE_SPACE_POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {

@@ -36,7 +36,7 @@ use confman_store::types::NodeId;
 
 /// Implements the gRPC service that other members call.
 #[derive(Clone)]
-pub struct PeerService {
+pub(crate) struct PeerService {
     pub raft: Raft,
     pub reader: StateReader,
     pub inbox: SnapshotInbox,
@@ -47,10 +47,8 @@ pub struct PeerService {
     pub freshness: Freshness,
     pub reporter: Reporter,
     pub membership: MembershipManager,
-    /// Blocks election RPCs until the log is confirmed intact; use `Self::vote_gate`. The field keeps its released
-    /// name.
-    #[doc(hidden)]
-    pub ballot: VoteGate,
+    /// Blocks election RPCs until the log is confirmed intact.
+    pub vote_gate: VoteGate,
     /// Limits the bytes of forwarded writes in flight, per sending member.
     pub forwarded: Shares<NodeId>,
     /// Cancelled during shutdown, after Raft has stopped.
@@ -200,11 +198,6 @@ impl Peer for PeerService {
 }
 
 impl PeerService {
-    /// The gate that keeps this node from voting until its log is confirmed intact.
-    pub fn vote_gate(&self) -> &VoteGate {
-        &self.ballot
-    }
-
     async fn install_snapshot(&self, mut frames: Streaming<Frame>) -> Result<Response<Frame>, Status> {
         let vote = wire::decode_vote(next_body(&mut frames).await?).map_err(decode_error_status)?;
         if let Some(higher) = self.higher_vote(&vote) {
@@ -222,7 +215,7 @@ impl PeerService {
 
     /// Rejects election RPCs until this node's log is confirmed intact.
     fn check_may_vote(&self) -> Result<(), Status> {
-        if self.vote_gate().is_open() {
+        if self.vote_gate.is_open() {
             return Ok(());
         }
         Err(Status::unavailable(

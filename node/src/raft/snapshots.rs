@@ -17,13 +17,13 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const RETAINED_INTERVALS: usize = 4;
 
 #[derive(Clone, Copy, Debug)]
-pub struct SnapshotOptions {
+pub(crate) struct SnapshotOptions {
     /// Log growth in bytes that triggers the next snapshot.
     pub log_bytes: u64,
 }
 
 /// Triggers snapshots and purges the log as it grows, until `stop` is cancelled.
-pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: CancellationToken) {
+pub(crate) async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: CancellationToken) {
     let mut ticks = tokio::time::interval(CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
 

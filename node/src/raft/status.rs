@@ -11,7 +11,6 @@ use openraft::async_runtime::WatchReceiver as _;
 use openraft::{RaftMetrics, ServerState};
 
 use super::Raft;
-pub use crate::compat::raft_status::*;
 
 /// A node is not ready while more than this many committed entries are unapplied.
 const MAX_READY_LAG: u64 = 1000;
@@ -26,7 +25,7 @@ const DISK_STALL_THRESHOLD: Duration = Duration::from_secs(5);
 const RAFT_QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Returns this node's Raft status. The caller fills in the backup, encryption key and freshness fields.
-pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStatus {
+pub(crate) async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStatus {
     let term = raft.with_raft_state(|state| state.log_ids.last().map(|last| last.leader_id.term));
     let response = tokio::time::timeout(RAFT_QUERY_TIMEOUT, term).await;
     let last_log_term = response.ok().and_then(Result::ok).flatten();
@@ -122,6 +121,6 @@ pub(crate) fn raft_not_ready_reason(raft: &Raft, startup: Startup) -> Option<&'s
 
 /// Returns `true` if this node's disk is stalled and lacks entries up to the index `committed`. Committed entries are
 /// on a majority's disks, so this cannot hold for a majority of nodes, however slow their disks are.
-pub fn is_lagging_on_stalled_disk(stats: &StoreStats, committed: u64) -> bool {
+pub(crate) fn is_lagging_on_stalled_disk(stats: &StoreStats, committed: u64) -> bool {
     stats.current_write_duration() > DISK_STALL_THRESHOLD && stats.durable_index() < committed
 }

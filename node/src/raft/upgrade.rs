@@ -13,14 +13,13 @@ use tokio_util::sync::CancellationToken;
 use super::propose::Proposer;
 use super::report::Reporter;
 use super::wire::MemberReport;
-pub use crate::compat::raft_upgrade::*;
 
 /// How often members are polled while the cluster version is below what the leader supports.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Raises the cluster version once this leader has seen all members support a newer one for `rollback_window`. Runs
 /// until `stop` is cancelled.
-pub async fn raise_version(
+pub(crate) async fn raise_version(
     state: StateReader,
     reporter: Reporter,
     proposer: Proposer,

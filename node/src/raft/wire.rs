@@ -14,47 +14,48 @@ use confman_core::ids::Timestamp;
 use tonic::Status;
 
 pub(crate) use self::forward::ForwardedWrite;
-pub use self::headers::{CallHeaders, CheckHeaders, LocalPeer, PROTOCOL_VERSION, sender_id};
+pub use self::headers::{CallHeaders, LocalPeer};
+pub(crate) use self::headers::{CheckHeaders, sender_id};
 pub(crate) use self::proto::ReportRequest;
-pub use self::proto::membership_request::Ask as MembershipAsk;
-pub use self::proto::{
-    ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame, HelloRequest, HelloResponse,
-    MemberReport, MembershipRequest, MembershipResponse, MembershipState, SnapshotFilesThere,
+pub(crate) use self::proto::membership_request::Ask as MembershipAsk;
+pub(crate) use self::proto::{
+    ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, HelloRequest, HelloResponse,
+    MemberReport, MembershipRequest, MembershipResponse, SnapshotFilesThere,
 };
-pub use crate::compat::raft_wire::*;
+pub use self::proto::{Frame, MembershipState};
 
 /// Maximum frame size. Append batches are limited to 1 MiB, but a single entry may be larger.
-pub const MAX_FRAME_BYTES: usize = 64 * 1024 * 1024;
+pub(crate) const MAX_FRAME_BYTES: usize = 64 * 1024 * 1024;
 
 impl Frame {
     pub fn new(body: Bytes) -> Self {
         Self { body }
     }
 
-    pub fn from_message(message: &impl prost::Message) -> Self {
+    pub(crate) fn from_message(message: &impl prost::Message) -> Self {
         Self::new(message.encode_to_vec().into())
     }
 
-    pub fn into_message<M: prost::Message + Default>(self) -> Result<M, Status> {
+    pub(crate) fn into_message<M: prost::Message + Default>(self) -> Result<M, Status> {
         M::decode(self.body).map_err(|error| Status::invalid_argument(format!("cannot decode the message: {error}")))
     }
 }
 
 impl HelloResponse {
     /// The highest cluster version that the peer's binary supports.
-    pub fn supported_version(&self) -> u16 {
+    pub(crate) fn supported_version(&self) -> u16 {
         to_supported_version(self.cluster_version)
     }
 }
 
 impl MemberReport {
     /// The member's wall clock time, or `None` if it reported none.
-    pub fn time(&self) -> Option<Timestamp> {
+    pub(crate) fn time(&self) -> Option<Timestamp> {
         (self.time != 0).then(|| Timestamp::from_millis(self.time))
     }
 
     /// The highest cluster version that the member's binary supports.
-    pub fn supported_version(&self) -> u16 {
+    pub(crate) fn supported_version(&self) -> u16 {
         to_supported_version(self.cluster_version)
     }
 }

@@ -18,7 +18,7 @@ use super::{EncryptionKeySet, Secrets};
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Queries the other voters in the cluster for their encryption keys.
-pub trait VoterKeySource: Send + Sync {
+pub(crate) trait VoterKeySource: Send + Sync {
     /// Returns the key names held by each reachable voter.
     fn key_names(&self) -> impl Future<Output = Vec<Vec<String>>> + Send;
 }
@@ -35,7 +35,7 @@ impl Secrets {
     }
 
     /// Reloads the key file periodically until `stop` is cancelled. On error, logs it and keeps the previous keys.
-    pub async fn reload_periodically(self, path: PathBuf, voters: impl VoterKeySource, stop: CancellationToken) {
+    pub(crate) async fn reload_periodically(self, path: PathBuf, voters: impl VoterKeySource, stop: CancellationToken) {
         let mut last_error = None;
         while stop.run_until_cancelled(sleep(RELOAD_INTERVAL)).await.is_some() {
             let file = path.clone();

@@ -52,7 +52,7 @@ pub(crate) async fn run(data_dir: PathBuf, proposer: Proposer, stop: Cancellatio
 async fn propose(proposer: &Proposer, content: &[u8]) -> Result<String, String> {
     let command = serde_json::from_slice(content).map_err(|error| format!("{REQUEST_FILE} is invalid: {error}"))?;
     let origin = WriteOrigin {
-        credential: Credential::Courier,
+        credential: Credential::Operator,
         trace_id: None,
         idempotency: None,
     };

@@ -5,7 +5,7 @@
 //! it survives leader changes. Encrypted values stay encrypted, and the encryption keys are not included.
 
 mod destination;
-pub mod fetch;
+pub(crate) mod fetch;
 mod manifest;
 
 use std::path::{Path, PathBuf};
@@ -22,9 +22,8 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-pub use self::destination::{Destination, DestinationError};
-pub use self::manifest::{BackupManifest, FileRecord};
-pub use crate::compat::tasks_backup::*;
+pub(crate) use self::destination::{Destination, DestinationError};
+pub(crate) use self::manifest::{BackupManifest, FileRecord};
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
@@ -39,7 +38,7 @@ const LOG_FILE: &str = "log";
 const SNAPSHOT_DIR: &str = "snapshot";
 
 #[derive(Clone, Debug)]
-pub struct BackupOptions {
+pub(crate) struct BackupOptions {
     /// `None` disables backups.
     pub destination: Option<Destination>,
     /// Time between scheduled backups. Zero means on demand only.
@@ -88,7 +87,7 @@ struct Inner {
 
 impl Backups {
     /// Creates the backup service for one data volume, which both `source` and `state` must read.
-    pub fn for_volume(
+    pub(crate) fn for_volume(
         options: BackupOptions,
         source: BackupSource,
         state: StateReader,
@@ -180,7 +179,7 @@ impl Backups {
     ///
     /// # Errors
     /// Fails if the destination cannot be read.
-    pub async fn list(&self) -> Result<Vec<BackupView>, TakeBackupError> {
+    pub(crate) async fn list(&self) -> Result<Vec<BackupView>, TakeBackupError> {
         let cluster = self.inner.state.cluster().ok_or(TakeBackupError::NotInitialised)?;
         let found = manifest::list(self.destination()?, Some(&cluster.cluster_id)).await?;
         Ok(found.iter().map(BackupManifest::to_view).collect())
@@ -390,7 +389,7 @@ fn snapshot_files(snapshot: &SnapshotDir) -> Vec<(String, PathBuf, Option<u32>)>
 ///
 /// # Errors
 /// Fails if the destination cannot be read.
-pub async fn list_all(destination: &Destination) -> Result<Vec<BackupView>, DestinationError> {
+pub(crate) async fn list_all(destination: &Destination) -> Result<Vec<BackupView>, DestinationError> {
     let found = manifest::list(destination, None).await?;
     Ok(found.iter().map(BackupManifest::to_view).collect())
 }

@@ -20,7 +20,6 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::access::lineage;
-pub use crate::compat::tasks_rotation::*;
 use crate::raft::propose::Proposer;
 use crate::secrets::Secrets;
 use crate::telemetry::metrics::Metrics;
@@ -112,7 +111,7 @@ impl RotationTracker {
             );
             return false;
         }
-        !is_leader || self.try_report_overdue(proposer).await
+        !is_leader || self.report_overdue(proposer).await
     }
 
     /// Rescans all live values that have a rotation period, using `at` as the current time.
@@ -191,12 +190,8 @@ impl RotationTracker {
     }
 
     /// Proposes a `NoteRotation` for each overdue version that has not been reported yet. Call only on the leader.
-    pub async fn report_overdue(&self, proposer: &Proposer) {
-        self.try_report_overdue(proposer).await;
-    }
-
     /// Returns whether every overdue version is now reported.
-    async fn try_report_overdue(&self, proposer: &Proposer) -> bool {
+    pub async fn report_overdue(&self, proposer: &Proposer) -> bool {
         let rotation = self.clone();
         let commands = tokio::task::spawn_blocking(move || rotation.unreported_overdue()).await;
         let commands = match commands {

@@ -5,7 +5,7 @@
 //! All inputs are replicated, so a new leader resumes immediately. The state machine rechecks the time and publishes a
 //! request only once, so an early or duplicate proposal is harmless.
 //!
-//! One command, `PublishHeld`, does all of this: the state machine takes whichever step is due for the request. This
+//! One command, `PublishWaiting`, does all of this: the state machine takes whichever step is due for the request. This
 //! task only chooses the requests. To recount one is to rehearse that command, which is a dry run, and to propose it if
 //! the request would return to review, as it may after an approver has lost their role.
 
@@ -87,12 +87,12 @@ struct WaitingRequest {
 impl WaitingRequest {
     fn new(request: PublishRequest) -> Self {
         Self {
-            publish_at: request.terms.publish_at,
+            publish_at: request.options.publish_at,
             submitted_at: request.steps.first().map(|step| step.at),
             is_manual: request.waits_for_publisher || request.is_standby(),
             is_standby: request.is_standby(),
             required_approvals: request.required_approvals,
-            waits_for_freeze: request.spec().is_some() && !request.terms.urgent,
+            waits_for_freeze: request.spec().is_some() && !request.options.urgent,
             available_until: request.available_until(),
             namespace: request.namespace,
             retry_at: None,

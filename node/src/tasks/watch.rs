@@ -14,11 +14,11 @@ mod start;
 mod table;
 mod watcher;
 
-pub use crate::compat::tasks_watch::*;
 pub use change::{Change, ChangeKinds, Filter, KeySelector};
 pub use feed::Feed;
-pub use listener::Listener;
-pub use permits::{WatchLimitExceeded, WatchLimits, WatchPermit};
-pub use start::{WatchStart, parse_position};
+pub(crate) use listener::Listener;
+pub(crate) use permits::WatchLimitExceeded;
+pub use permits::{WatchLimits, WatchPermit};
+pub(crate) use start::{WatchStart, parse_position};
 pub use table::WatchScope;
 pub use watcher::{Watcher, WatcherEvent};

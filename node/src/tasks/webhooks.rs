@@ -12,7 +12,7 @@ mod changed_lines;
 pub mod outbox;
 pub mod payload;
 pub mod resolve;
-pub mod scheduler;
+pub(crate) mod scheduler;
 pub mod secret;
 pub mod send;
 pub mod status;
@@ -39,7 +39,6 @@ use self::resolve::DnsResolver;
 use self::scheduler::{DeliveryScheduler, TargetId, target_id};
 use self::secret::{WebhookSecretError, WebhookSecrets};
 use self::send::{Message, Sender, load_trusted_roots};
-pub use crate::compat::tasks_webhooks::*;
 
 /// Minimum delay between outbox scans, however high the write rate.
 const MIN_SCAN_DELAY: Duration = Duration::from_millis(50);
@@ -61,7 +60,7 @@ pub struct Options {
 
 /// The webhook delivery task. Idle unless this node is the leader. Cheap to clone.
 #[derive(Clone)]
-pub struct WebhookDispatcher {
+pub(crate) struct WebhookDispatcher {
     inner: Arc<Inner>,
 }
 
@@ -92,7 +91,7 @@ impl WebhookDispatcher {
     ///
     /// # Errors
     /// Fails if the CA file cannot be loaded.
-    pub fn with_proxy(
+    pub(crate) fn with_proxy(
         options: Options,
         proxy: Option<EgressProxy>,
         outbox: Outbox,
@@ -111,7 +110,7 @@ impl WebhookDispatcher {
 
     /// Delivers webhooks while this node is the leader, until `stop` is cancelled. Losing leadership aborts all
     /// attempts in flight.
-    pub async fn run(self, mut is_leader: watch::Receiver<bool>, stop: CancellationToken) {
+    pub(crate) async fn run(self, mut is_leader: watch::Receiver<bool>, stop: CancellationToken) {
         loop {
             tokio::select! {
                 leading = is_leader.wait_for(|is_leader| *is_leader) => if leading.is_err() { return },
@@ -213,8 +212,8 @@ impl WebhookDispatcher {
             .find_target(delivery)
             .ok_or(PrepareError::Failed(FailureCause::TargetRemoved))?;
         let (reader, pending) = (outbox.clone(), delivery.clone());
-        let content = tokio::task::spawn_blocking(move || reader.load_content(&pending)).await;
-        let (details, ending) = content.map_err(|_| OutboxError::Stopping)??;
+        let content = tokio::task::spawn_blocking(move || reader.load_event_details(&pending)).await;
+        let details = content.map_err(|_| OutboxError::Stopping)??;
         let dir = self.inner.secrets_dir.as_deref();
         let loaded = WebhookSecrets::load(dir, &target.secret, &delivery.namespace).await;
         let usable = loaded.and_then(|secrets| match target.format {
@@ -232,7 +231,7 @@ impl WebhookDispatcher {
                 "a webhook secret cannot be used");
             PrepareError::Failed(FailureCause::SecretUnusable)
         })?;
-        let body = details.render(ending, target.format, self.inner.console_url.as_deref());
+        let body = details.render(target.format, self.inner.console_url.as_deref());
         let timestamp_s = now().as_millis() / 1000;
         let message = Message {
             url: &target.url,

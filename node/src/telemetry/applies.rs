@@ -12,7 +12,6 @@ use parking_lot::Mutex;
 
 use super::metrics::{Metrics, command_name};
 use super::spans::Span;
-pub use crate::compat::telemetry_applies::*;
 
 /// Number of entry timings kept; equal to the maximum number of writes waiting to commit.
 const CAPACITY: usize = 4096;

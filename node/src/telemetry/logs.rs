@@ -36,7 +36,7 @@ pub enum LogFormat {
 ///
 /// # Errors
 /// Fails if `CONFMAN_LOG` is not a valid filter.
-pub fn init(format: Option<LogFormat>) -> anyhow::Result<()> {
+pub(crate) fn init(format: Option<LogFormat>) -> anyhow::Result<()> {
     init_at("info", format)
 }
 

@@ -23,8 +23,7 @@ use prometheus_client::registry::Registry;
 
 pub use self::register::MetricDescription;
 use self::register::RegistryBuilder;
-pub use self::writes::command_name;
-pub use crate::compat::telemetry_metrics::*;
+pub(crate) use self::writes::command_name;
 
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 

@@ -4,7 +4,6 @@
 use std::sync::OnceLock;
 use std::time::{Duration, Instant, SystemTime};
 
-pub use crate::compat::telemetry_spans::*;
 use opentelemetry::trace::{
     Span as _, SpanBuilder, SpanContext, SpanId, SpanKind, Status, TraceContextExt as _, TraceFlags, TraceId,
     TraceState, Tracer as _, TracerProvider as _,
@@ -23,7 +22,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 static TRACER: OnceLock<SdkTracer> = OnceLock::new();
 
 #[derive(Debug, thiserror::Error)]
-pub enum SpansError {
+pub(crate) enum SpansError {
     /// An OTLP protocol other than gRPC is configured.
     #[error("{variable} is {value:?}; only grpc is supported")]
     Protocol { variable: &'static str, value: String },
@@ -32,10 +31,10 @@ pub enum SpansError {
 }
 
 /// Handle for flushing the remaining spans at shutdown.
-pub struct Exporter(Option<SdkTracerProvider>);
+pub(crate) struct Exporter(Option<SdkTracerProvider>);
 
 /// Starts exporting spans if an OTLP endpoint is configured. Call once, on the runtime that lives until shutdown.
-pub fn start(instance: &str) -> Result<Exporter, SpansError> {
+pub(crate) fn start(instance: &str) -> Result<Exporter, SpansError> {
     let Some(endpoint) = otlp_endpoint() else {
         return Ok(Exporter(None));
     };
@@ -83,7 +82,7 @@ fn env_var(variable: &str) -> Option<String> {
 
 impl Exporter {
     /// Flushes the remaining spans, blocking for at most `SHUTDOWN_TIMEOUT`.
-    pub fn stop(self) {
+    pub(crate) fn stop(self) {
         if let Some(provider) = self.0
             && let Err(error) = provider.shutdown_with_timeout(SHUTDOWN_TIMEOUT)
         {
@@ -94,7 +93,7 @@ impl Exporter {
 
 /// The identifiers propagated in a `traceparent` header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TraceIds {
+pub(crate) struct TraceIds {
     /// The trace ID; never zero.
     pub trace: u128,
     /// The span ID; never zero.
@@ -105,11 +104,11 @@ pub struct TraceIds {
 
 /// An open span, which ends when its last clone is dropped. A no-op while tracing is off.
 #[derive(Clone, Default)]
-pub struct Span(Option<Context>);
+pub(crate) struct Span(Option<Context>);
 
 impl Span {
     /// Starts a server span for an incoming request. `parent` is the caller's span, if any.
-    pub fn server(
+    pub(crate) fn server(
         name: impl FnOnce() -> String,
         parent: Option<TraceIds>,
         attributes: &[(&'static str, &'static str)],
@@ -129,7 +128,7 @@ impl Span {
     }
 
     #[must_use]
-    pub fn child(&self, name: &'static str, kind: SpanKind) -> Self {
+    pub(crate) fn child(&self, name: &'static str, kind: SpanKind) -> Self {
         match &self.0 {
             Some(parent) => Self::begin(SpanBuilder::from_name(name).with_kind(kind), parent),
             None => Self(None),
@@ -137,7 +136,7 @@ impl Span {
     }
 
     /// Records an already finished child span that ran from `from` to `to`.
-    pub fn record_child(
+    pub(crate) fn record_child(
         &self,
         name: &'static str,
         from: Instant,
@@ -161,12 +160,12 @@ impl Span {
     }
 
     /// Whether the span is recorded, so that computing its attributes is worthwhile.
-    pub fn is_recording(&self) -> bool {
+    pub(crate) fn is_recording(&self) -> bool {
         self.0.as_ref().is_some_and(|context| context.span().is_recording())
     }
 
     /// Returns the span's identifiers, or `None` for a no-op span.
-    pub fn ids(&self) -> Option<TraceIds> {
+    pub(crate) fn ids(&self) -> Option<TraceIds> {
         let context = self.0.as_ref()?;
         let span = context.span();
         let ids = span.span_context();
@@ -177,14 +176,14 @@ impl Span {
         })
     }
 
-    pub fn set_attribute(&self, key: &'static str, value: impl Into<Value>) {
+    pub(crate) fn set_attribute(&self, key: &'static str, value: impl Into<Value>) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new(key, value));
         }
     }
 
     /// Marks the span as failed. `error_type` is a fixed string, so that it cannot contain a config value.
-    pub fn set_error(&self, error_type: &'static str) {
+    pub(crate) fn set_error(&self, error_type: &'static str) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new("error.type", error_type));
             context.span().set_status(Status::error(error_type));

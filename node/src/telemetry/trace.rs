@@ -9,7 +9,6 @@ use confman_api::limits;
 use http::{HeaderMap, HeaderName, HeaderValue};
 
 use super::spans::{Span, TraceIds};
-pub use crate::compat::telemetry_trace::*;
 
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 const CORRELATION_ID: HeaderName = HeaderName::from_static("x-correlation-id");
@@ -31,7 +30,7 @@ pub struct Trace {
 
 impl Trace {
     /// Continues the caller's trace or starts a new one. `route` is a route pattern, never a concrete path.
-    pub fn from_headers(headers: &HeaderMap, method: &'static str, route: &'static str) -> Self {
+    pub(crate) fn from_headers(headers: &HeaderMap, method: &'static str, route: &'static str) -> Self {
         let caller_ids = headers
             .get(TRACEPARENT)
             .and_then(|value| parse_traceparent(value.to_str().ok()?));
@@ -65,11 +64,11 @@ impl Trace {
     }
 
     /// Returns the current request's span, or a no-op span outside a request.
-    pub fn current_span() -> Span {
+    pub(crate) fn current_span() -> Span {
         CURRENT.try_with(|trace| trace.span.clone()).unwrap_or_default()
     }
 
-    pub fn scope<T>(self, work: impl Future<Output = T>) -> impl Future<Output = T> {
+    pub(crate) fn scope<T>(self, work: impl Future<Output = T>) -> impl Future<Output = T> {
         CURRENT.scope(self, work)
     }
 
@@ -79,16 +78,16 @@ impl Trace {
     }
 
     /// The caller's `X-Correlation-Id`, or the trace ID if the caller sent none.
-    pub fn correlation_id(&self) -> &str {
+    pub(crate) fn correlation_id(&self) -> &str {
         let given = self.correlation_id.as_ref().and_then(|value| value.to_str().ok());
         given.unwrap_or_else(|| self.id())
     }
 
-    pub fn span(&self) -> &Span {
+    pub(crate) fn span(&self) -> &Span {
         &self.span
     }
 
-    pub fn add_response_headers(&self, headers: &mut HeaderMap) {
+    pub(crate) fn add_response_headers(&self, headers: &mut HeaderMap) {
         if let Ok(value) = HeaderValue::from_str(self.correlation_id()) {
             headers.insert(CORRELATION_ID, value);
         }
@@ -98,7 +97,7 @@ impl Trace {
     }
 }
 
-pub fn format_traceparent(ids: TraceIds) -> String {
+pub(crate) fn format_traceparent(ids: TraceIds) -> String {
     String::from_utf8_lossy(&encode_traceparent(ids)).into_owned()
 }
 
@@ -120,7 +119,7 @@ fn encode_traceparent(ids: TraceIds) -> [u8; TRACEPARENT_BYTES] {
 }
 
 /// Parses a `traceparent` header. Returns `None` if it is malformed, in which case W3C Trace Context says to ignore it.
-pub fn parse_traceparent(text: &str) -> Option<TraceIds> {
+pub(crate) fn parse_traceparent(text: &str) -> Option<TraceIds> {
     let mut parts = text.split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
     let is_hex = |text: &str, length: usize| {

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use confman_core::ids::NamespacePath;
-use confman_schema::SchemaSet;
 use confman_store::SnapshotView;
 use confman_validate::{ActiveSchemas, MarkedKeys};
 
@@ -17,18 +16,6 @@ use super::{ValidationError, Validator};
 static NEXT_UNKNOWN_REVISION: AtomicU64 = AtomicU64::new(u64::MAX);
 
 impl Validator {
-    /// Returns the schemas of `namespace`, which must exist, if they deprecate any key; otherwise an empty set.
-    ///
-    /// # Errors
-    /// Fails if a schema cannot be read.
-    pub fn deprecation_schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
-        let active = match self.cached_schemas(&self.state.namespaces(), namespace) {
-            Some(cached) => cached,
-            None => self.state.read(|view| self.active_schemas(view, namespace))?,
-        };
-        Ok(active.deprecation_schemas())
-    }
-
     /// Like `active_schemas`, for async workers. Compiling can wait for other schemas, so it moves to a
     /// blocking thread.
     pub(crate) async fn active_schemas_async(

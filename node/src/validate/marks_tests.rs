@@ -1,14 +1,17 @@
 //! Compares the cached marks of secrets with what the compiled schemas say, on random trees in a real store.
 
-use confman_core::namespace::Governance;
+use confman_core::effect::inheriting_descendants;
+use confman_core::namespace::{Governance, schema_lineage};
 use confman_core::principal::Actor;
 use confman_core::proposal::DeleteNamespace;
 use confman_core::publish_request::Decision;
-use confman_core::snapshot::Snapshot;
+use confman_core::snapshot::{Snapshot, iter_ancestry};
 use confman_core::state::StateView as _;
+use confman_schema::{CompiledSchema, SchemaSet};
 use confman_store::Store;
 use confman_testing::builders::{UNREVIEWED, caller, http_review_command, key, path, put_namespace_command, settings};
 use confman_testing::world::World;
+use confman_validate::own_schema_text;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use serde_json::{Value, json};
@@ -103,10 +106,24 @@ fn stored_keys() -> Vec<ConfigKey> {
     NAMES.iter().map(|name| key(&name.replace('/', "¦"))).collect()
 }
 
+/// Compiles the schemas that mark any key, among those that apply to `owner` or to a descendant that inherits from it.
+fn compile_marking_schemas<V: Snapshot>(view: &V, owner: &NamespacePath) -> SchemaSet {
+    let descendants = inheriting_descendants(view, owner).expect("the store is readable");
+    let own = schema_lineage(iter_ancestry(view.namespaces(), owner));
+    let bindings = own
+        .chain(descendants.iter().map(AsRef::as_ref))
+        .filter_map(|namespace| {
+            let text = own_schema_text(view, namespace).expect("the store is readable")?;
+            let compiled = CompiledSchema::compile(&text).expect("a valid schema");
+            Some((Arc::new(compiled), namespace.schema_bound_at))
+        });
+    SchemaSet::from_bindings(bindings.filter(|binding| SchemaSet::from_bindings([binding.clone()]).has_secrets()))
+}
+
 /// Checks every namespace, and returns which keys of the root are secret.
 fn check<V: Snapshot>(validator: &confman_validate::Validator, view: &V) -> Vec<bool> {
     let secrets_of = |owner: &NamespacePath| {
-        let compiled = validator.secret_schemas(view, owner).expect("valid schemas");
+        let compiled = compile_marking_schemas(view, owner);
         let marked = validator.marked_keys_in(view, owner).expect("valid schemas");
         let is_secret = |key: &ConfigKey| {
             let expected = compiled.key_rules(key.as_str()).is_masked();

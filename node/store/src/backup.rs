@@ -10,7 +10,6 @@ use std::path::Path;
 use confman_core::sweep::Sweep;
 
 use crate::codec::{self, CodecError};
-pub use crate::compat::backup::*;
 use crate::log_store::LogStore;
 use crate::model::{Entry, LogId};
 use crate::snapshot::{SnapshotDir, SnapshotError, build};

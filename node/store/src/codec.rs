@@ -44,8 +44,9 @@ pub mod wire;
 pub use applied::AppliedRow;
 pub use cluster::NonceUse;
 pub(crate) use inherited_changes::InheritedChanges;
+pub use live::LiveRow;
 pub(crate) use live::PermanentLiveVersion;
-pub use live::{InlineLiveRow, LiveRow, LiveRowHead};
+pub(crate) use live::{InlineLiveRow, LiveRowHead};
 pub use namespace::ClaimedPath;
 pub use publish_request::AppliedSpec;
 pub use raft::FloorRecord;
@@ -194,7 +195,7 @@ pub fn decode<R: Record>(mut bytes: Bytes) -> Result<R, CodecError> {
 }
 
 /// Decodes a record from a borrowed slice, copying its byte fields.
-pub fn decode_slice<R: Record>(bytes: &[u8]) -> Result<R, CodecError> {
+pub(crate) fn decode_slice<R: Record>(bytes: &[u8]) -> Result<R, CodecError> {
     check_envelope(R::KIND, bytes)?;
     decode_body(&bytes[HEADER_BYTES..])
 }

@@ -69,7 +69,6 @@
 //! Index 31 also lists ancestors' events that changed the subtree's effective values, and has no rows for `/`. The
 //! separator 00 cannot occur in a path, a key, a request ID or a Kubernetes name.
 
-pub use crate::compat::keys::*;
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::SchemaReference;
@@ -96,38 +95,38 @@ pub const APPLIED_ROW_KEY: &[u8] = &[0x02];
 pub const CLUSTER_RECORD_KEY: &[u8] = &[0x03];
 pub const AUDIT_HEAD_KEY: &[u8] = &[0x04];
 pub(crate) const REWRITTEN_KEY: &[u8] = &[0x05];
-pub const STAMP_KEYS_PREFIX: u8 = 0x10;
-pub const NONCES_PREFIX: u8 = 0x11;
-pub const NAMESPACES_PREFIX: u8 = 0x12;
+pub(crate) const STAMP_KEYS_PREFIX: u8 = 0x10;
+pub(crate) const NONCES_PREFIX: u8 = 0x11;
+pub(crate) const NAMESPACES_PREFIX: u8 = 0x12;
 /// Prefix of the paths claimed by `ConfigNamespace` objects.
-pub const CLAIMS_PREFIX: u8 = 0x13;
-pub const ENTRIES_PREFIX: u8 = 0x14;
-pub const LIVE_VALUES_PREFIX: u8 = 0x15;
-pub const REQUESTS_PREFIX: u8 = 0x16;
-pub const REQUESTS_BY_STATE_PREFIX: u8 = 0x17;
-pub const REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x18;
+pub(crate) const CLAIMS_PREFIX: u8 = 0x13;
+pub(crate) const ENTRIES_PREFIX: u8 = 0x14;
+pub(crate) const LIVE_VALUES_PREFIX: u8 = 0x15;
+pub(crate) const REQUESTS_PREFIX: u8 = 0x16;
+pub(crate) const REQUESTS_BY_STATE_PREFIX: u8 = 0x17;
+pub(crate) const REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x18;
 /// Prefix of the rows that record which request published an object's spec.
-pub const APPLIED_SPECS_PREFIX: u8 = 0x19;
+pub(crate) const APPLIED_SPECS_PREFIX: u8 = 0x19;
 /// Prefix of the index of open requests by namespace.
-pub const OPEN_REQUESTS_PREFIX: u8 = 0x1a;
-pub const CONTENT_REVISIONS_PREFIX: u8 = 0x1b;
-pub const DRAFTS_PREFIX: u8 = 0x1c;
-pub const SCHEMAS_PREFIX: u8 = 0x1d;
+pub(crate) const OPEN_REQUESTS_PREFIX: u8 = 0x1a;
+pub(crate) const CONTENT_REVISIONS_PREFIX: u8 = 0x1b;
+pub(crate) const DRAFTS_PREFIX: u8 = 0x1c;
+pub(crate) const SCHEMAS_PREFIX: u8 = 0x1d;
 /// Prefix of each schema's latest revision number.
-pub const LATEST_SCHEMA_REVISIONS_PREFIX: u8 = 0x1e;
-pub const API_KEYS_PREFIX: u8 = 0x1f;
-pub const DELIVERIES_PREFIX: u8 = 0x40;
-pub const TARGET_HEALTH_PREFIX: u8 = 0x41;
-pub const IDEMPOTENCY_PREFIX: u8 = 0x42;
+pub(crate) const LATEST_SCHEMA_REVISIONS_PREFIX: u8 = 0x1e;
+pub(crate) const API_KEYS_PREFIX: u8 = 0x1f;
+pub(crate) const DELIVERIES_PREFIX: u8 = 0x40;
+pub(crate) const TARGET_HEALTH_PREFIX: u8 = 0x41;
+pub(crate) const IDEMPOTENCY_PREFIX: u8 = 0x42;
 /// Prefix of the index of idempotency keys by expiry time.
-pub const IDEMPOTENCY_BY_EXPIRY_PREFIX: u8 = 0x43;
-pub const API_KEYS_BY_HASH_PREFIX: u8 = 0x44;
-pub const OPEN_REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x45;
+pub(crate) const IDEMPOTENCY_BY_EXPIRY_PREFIX: u8 = 0x43;
+pub(crate) const API_KEYS_BY_HASH_PREFIX: u8 = 0x44;
+pub(crate) const OPEN_REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x45;
 const COMMENTS_PREFIX: u8 = 0x46;
 const MANAGED_KEYS_PREFIX: u8 = 0x47;
-pub const VERSIONS_PREFIX: u8 = 0x20;
-pub const AUDIT_EVENTS_PREFIX: u8 = 0x30;
-pub const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;
+pub(crate) const VERSIONS_PREFIX: u8 = 0x20;
+pub(crate) const AUDIT_EVENTS_PREFIX: u8 = 0x30;
+pub(crate) const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;
 const SETTINGS_RECORDS_PREFIX: u8 = 0x32;
 pub(crate) const UNDOS_BENEATH_PREFIX: u8 = 0x33;
 
@@ -146,7 +145,7 @@ impl Family {
     pub const ALL: [Self; 3] = [Self::State, Self::History, Self::Audit];
 
     /// Returns the column family that stores `key`. The first byte decides, because no two families share a prefix.
-    pub fn for_key(key: &[u8]) -> Self {
+    pub(crate) fn for_key(key: &[u8]) -> Self {
         match key.first() {
             Some(&VERSIONS_PREFIX) => Self::History,
             Some(&(AUDIT_EVENTS_PREFIX | AUDIT_BY_SUBTREE_PREFIX | SETTINGS_RECORDS_PREFIX | UNDOS_BENEATH_PREFIX)) => {
@@ -182,7 +181,7 @@ pub fn log_entry_key(index: u64) -> [u8; 8] {
     index.to_be_bytes()
 }
 
-pub fn parse_log_index(key: &[u8]) -> Option<u64> {
+pub(crate) fn parse_log_index(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.try_into().ok()?))
 }
 
@@ -213,7 +212,7 @@ pub fn claim_key(kubernetes_namespace: &str, name: &str) -> Vec<u8> {
 }
 
 /// Key prefix of the entries in `namespace`.
-pub fn entries_prefix(namespace: &NamespacePath) -> Vec<u8> {
+pub(crate) fn entries_prefix(namespace: &NamespacePath) -> Vec<u8> {
     Key::new(ENTRIES_PREFIX).push_segment(namespace.as_str()).build()
 }
 
@@ -226,7 +225,7 @@ pub fn live_value_key(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
 }
 
 /// Key prefix of the live values in `namespace` whose config keys start with `prefix`.
-pub fn live_values_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
+pub(crate) fn live_values_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
     Key::new(LIVE_VALUES_PREFIX)
         .push_segment(namespace.as_str())
         .push_str(prefix)
@@ -238,7 +237,7 @@ pub fn content_revision_key(path: &NamespacePath) -> Vec<u8> {
 }
 
 /// Key prefix of the drafts in `namespace`.
-pub fn drafts_prefix(namespace: &NamespacePath) -> Vec<u8> {
+pub(crate) fn drafts_prefix(namespace: &NamespacePath) -> Vec<u8> {
     Key::new(DRAFTS_PREFIX).push_segment(namespace.as_str()).build()
 }
 
@@ -247,7 +246,7 @@ pub fn draft_key(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
 }
 
 /// Key prefix of all revisions of the schema at `path`.
-pub fn schema_revisions_prefix(path: &NamespacePath) -> Vec<u8> {
+pub(crate) fn schema_revisions_prefix(path: &NamespacePath) -> Vec<u8> {
     Key::new(SCHEMAS_PREFIX).push_segment(path.as_str()).build()
 }
 
@@ -276,7 +275,7 @@ pub fn api_key_row_key(name: &str) -> Vec<u8> {
 }
 
 /// Key prefix of the index rows for API keys whose token has the digest `hash`.
-pub fn api_key_hash_index_prefix(hash: Digest) -> Vec<u8> {
+pub(crate) fn api_key_hash_index_prefix(hash: Digest) -> Vec<u8> {
     Key::new(API_KEYS_BY_HASH_PREFIX).push_digest(hash).build()
 }
 
@@ -317,7 +316,7 @@ pub fn idempotency_expiry_index_key(ends_at: Timestamp, key: Digest) -> Vec<u8> 
         .build()
 }
 
-pub fn parse_idempotency_expiry_index_key(row: &[u8]) -> Option<(Timestamp, Digest)> {
+pub(crate) fn parse_idempotency_expiry_index_key(row: &[u8]) -> Option<(Timestamp, Digest)> {
     let (rest, digest) = row.split_last_chunk::<32>()?;
     let (_, millis) = rest.split_last_chunk::<8>()?;
     let millis = i64::try_from(u64::from_be_bytes(*millis)).ok()?;
@@ -325,7 +324,7 @@ pub fn parse_idempotency_expiry_index_key(row: &[u8]) -> Option<(Timestamp, Dige
 }
 
 /// Key prefix of all versions of a config key.
-pub fn versions_prefix(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
+pub(crate) fn versions_prefix(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
     Key::new(VERSIONS_PREFIX)
         .push_segment(namespace.as_str())
         .push_segment(key.as_str())
@@ -348,7 +347,7 @@ pub fn comment_key(id: &RequestId, number: u64) -> Vec<u8> {
 }
 
 /// Key prefix of the index rows for requests in `state`.
-pub fn request_state_index_prefix(state: RequestState) -> Vec<u8> {
+pub(crate) fn request_state_index_prefix(state: RequestState) -> Vec<u8> {
     let state = match state {
         RequestState::Unknown => 0,
         RequestState::PendingReview => 1,
@@ -375,7 +374,7 @@ pub fn request_state_index_key(state: RequestState, id: &RequestId) -> Vec<u8> {
 }
 
 /// Key prefix of the index rows for requests in the subtree at `path`: all of them, or only the open ones.
-pub fn request_subtree_index_prefix(path: &NamespacePath, only_open: bool) -> Vec<u8> {
+pub(crate) fn request_subtree_index_prefix(path: &NamespacePath, only_open: bool) -> Vec<u8> {
     let prefix = if only_open {
         OPEN_REQUESTS_BY_SUBTREE_PREFIX
     } else {
@@ -393,11 +392,11 @@ pub fn request_subtree_index_key(path: &NamespacePath, only_open: bool, (submitt
 }
 
 /// Key prefix of the index rows for open requests in `namespace`.
-pub fn open_request_index_prefix(namespace: &NamespacePath) -> Vec<u8> {
+pub(crate) fn open_request_index_prefix(namespace: &NamespacePath) -> Vec<u8> {
     Key::new(OPEN_REQUESTS_PREFIX).push_segment(namespace.as_str()).build()
 }
 
-pub fn parse_open_request_id(key: &[u8]) -> Option<RequestId> {
+pub(crate) fn parse_open_request_id(key: &[u8]) -> Option<RequestId> {
     let id = key.rsplit(|byte| *byte == 0).next()?;
     RequestId::parse(std::str::from_utf8(id).ok()?).ok()
 }
@@ -419,7 +418,7 @@ pub fn settings_record_key(index: u64, seq: u32) -> Vec<u8> {
 }
 
 /// Key prefix of the index rows for audit events in the subtree at `path`.
-pub fn audit_subtree_index_prefix(path: &NamespacePath) -> Vec<u8> {
+pub(crate) fn audit_subtree_index_prefix(path: &NamespacePath) -> Vec<u8> {
     Key::new(AUDIT_BY_SUBTREE_PREFIX).push_segment(path.as_str()).build()
 }
 
@@ -431,7 +430,7 @@ pub fn audit_subtree_index_key(path: &NamespacePath, index: u64, seq: u32) -> Ve
 }
 
 /// Parses the log index and sequence number from the end of an audit key.
-pub fn parse_audit_position(key: &[u8]) -> Option<(u64, u32)> {
+pub(crate) fn parse_audit_position(key: &[u8]) -> Option<(u64, u32)> {
     let (rest, seq) = key.split_last_chunk::<4>()?;
     let (_, index) = rest.split_last_chunk::<8>()?;
     Some((u64::from_be_bytes(*index), u32::from_be_bytes(*seq)))
@@ -439,7 +438,7 @@ pub fn parse_audit_position(key: &[u8]) -> Option<(u64, u32)> {
 
 /// Returns the exclusive upper bound of the keys that start with `prefix`, or `None` if every byte of `prefix` is
 /// `0xff`.
-pub fn prefix_upper_bound(prefix: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn prefix_upper_bound(prefix: &[u8]) -> Option<Vec<u8>> {
     let mut end = prefix.to_vec();
     while let Some(last) = end.pop() {
         if last < u8::MAX {

@@ -15,8 +15,6 @@
 mod apply_observer;
 pub mod backup;
 pub mod codec;
-#[doc(hidden)]
-mod compat;
 mod counters;
 mod crash_point;
 mod durable;
@@ -46,7 +44,6 @@ mod test_store;
 pub mod types;
 mod view;
 
-pub use self::compat::root::*;
 pub use apply_observer::{ApplyEvent, ApplyObserver};
 pub use codec::CodecError;
 pub use fault::{FaultHandle, StorageFault};

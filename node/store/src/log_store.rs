@@ -86,6 +86,7 @@ pub(crate) struct LogOpenArgs<'a> {
 pub(crate) struct OpenedLog {
     pub(crate) store: LogStore,
     pub(crate) database: Arc<DB>,
+    #[cfg_attr(not(test), expect(dead_code, reason = "tests count the syncs of the WAL"))]
     pub(crate) database_options: rocksdb::Options,
     pub(crate) purged: Option<LogId>,
     pub(crate) last: Option<LogId>,

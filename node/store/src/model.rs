@@ -19,7 +19,7 @@ openraft::declare_raft_types!(
 /// A member's ID: a random number that is stored on the member's volume and never reused.
 pub type NodeId = u64;
 /// Identifies a leadership by its term and node ID.
-pub type LeaderId = LeaderIdOf<TypeConfig>;
+pub(crate) type LeaderId = LeaderIdOf<TypeConfig>;
 /// A [`LeaderId`] that a quorum has granted.
 pub type CommittedLeaderId = CommittedLeaderIdOf<TypeConfig>;
 /// The ID of a log entry: its leader's ID and its index.
@@ -51,10 +51,6 @@ pub enum AppendResponse {
 impl AppendResponse {
     pub fn is_success(&self) -> bool {
         *self == Self::Success
-    }
-
-    pub fn is_conflict(&self) -> bool {
-        *self == Self::Conflict
     }
 }
 
@@ -88,6 +84,7 @@ impl EncodedProposal {
         &self.0
     }
 
+    #[expect(clippy::len_without_is_empty, reason = "it always has an envelope")]
     pub fn len(&self) -> usize {
         self.0.len()
     }
@@ -117,7 +114,7 @@ pub struct EntryResult {
     pub verdict: Option<ProposalResult>,
 }
 
-pub fn to_log_position(log_id: &LogId) -> LogPosition {
+pub(crate) fn to_log_position(log_id: &LogId) -> LogPosition {
     LogPosition {
         term: log_id.leader_id.term,
         index: log_id.index,

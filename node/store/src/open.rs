@@ -159,6 +159,7 @@ fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Res
     let store_stats = StoreStats {
         counters,
         log: log.database,
+        #[cfg(test)]
         log_options: Arc::new(log.database_options),
         state: Arc::clone(&state),
     };

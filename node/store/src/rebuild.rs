@@ -190,7 +190,7 @@ fn list_standby(store: &Store) -> Result<Vec<(NamespacePath, StandbyName)>, crat
         .read(|view| view.list_request_ids(RequestState::Approved))?
     {
         if let Some(request) = store.reader.get_request(&id)?
-            && let Some(name) = request.terms.standby
+            && let Some(name) = request.options.standby
         {
             found.push((request.namespace, name));
         }

@@ -13,7 +13,6 @@ pub use self::build::SnapshotBuilder;
 pub(crate) use self::build::{build, build_unless};
 pub(crate) use self::install::{install_snapshot, open_state};
 pub use self::receive::{SnapshotInbox, SnapshotReceiver};
-pub use crate::compat::snapshot::*;
 pub use crate::model::{SnapshotChunk, SnapshotFile, SnapshotManifest};
 pub use crate::snapshot_dir::{FILES_DIR_NAME, MANIFEST_FILE_NAME, SnapshotChunks, SnapshotDir, SnapshotError};
 

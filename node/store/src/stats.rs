@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use confman_core::proposal::Checkpoint;
-use rocksdb::statistics::Ticker;
 use rocksdb::{DB, Range, properties};
 
 use crate::apply_observer::ApplyObserver;
@@ -29,6 +28,7 @@ const REQUEST_PREFIXES: [u8; 5] = [
 pub struct StoreStats {
     pub(crate) counters: Arc<Counters>,
     pub(crate) log: Arc<DB>,
+    #[cfg(test)]
     pub(crate) log_options: Arc<rocksdb::Options>,
     pub(crate) state: Arc<SharedState>,
 }
@@ -61,8 +61,10 @@ impl StoreStats {
     }
 
     /// Number of syncs of the log's WAL, as counted by RocksDB.
-    pub fn wal_syncs(&self) -> u64 {
-        self.log_options.get_ticker_count(Ticker::WalFileSynced)
+    #[cfg(test)]
+    pub(crate) fn wal_syncs(&self) -> u64 {
+        self.log_options
+            .get_ticker_count(rocksdb::statistics::Ticker::WalFileSynced)
     }
 
     /// Number of entries appended to the log since startup, including those that are not durable yet.

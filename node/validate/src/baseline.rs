@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::cluster_version::Feature;
 use confman_core::entry::{Origin, VersionFailure};
-use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::places::Edits;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::request_names::{ById, RequestNames};
@@ -358,24 +358,16 @@ pub fn permanent_layer<V: Snapshot>(view: &V, namespace: &NamespacePath, key: &C
     History::new(view).permanent_at(namespace, key, last_version(view, namespace, key)?)
 }
 
-/// Returns the permanent version of every key that a temporary change has written.
-pub fn permanent_values<V: Snapshot>(view: &V) -> Result<HeldValues, V::Error> {
-    values_beneath(view, view.list_expiring_request_ids()?)
-}
-
-/// Like [`permanent_values`], for only the keys of `path` and its ancestors.
+/// Returns the permanent version of every key of `path` and its ancestors that a temporary change has written.
 pub fn permanent_values_of<V: Snapshot>(view: &V, path: &NamespacePath) -> Result<HeldValues, V::Error> {
     let mut ids = Vec::new();
     for owner in path.self_and_ancestors() {
         ids.extend(view.expiring_ids_in(&owner)?);
     }
-    values_beneath(view, ids)
-}
 
-fn values_beneath<V: Snapshot>(view: &V, temporary_changes: Vec<RequestId>) -> Result<HeldValues, V::Error> {
     let mut values = HeldValues::default();
     let mut history = History::new(view);
-    for id in temporary_changes {
+    for id in ids {
         let Some(request) = view.request(&id)? else {
             continue;
         };

@@ -28,7 +28,7 @@ fn with_temporary_values(total: usize, schema: &str) -> Cluster {
     cluster.submit("confman", spec("a", "port", "1")).expect("a value");
     for number in 0..total {
         let mut temporary = spec("a", &format!("key{number}"), "1");
-        temporary.terms.expires_after = Some(Period::from_secs(3_600));
+        temporary.options.expires_after = Some(Period::from_secs(3_600));
         cluster.submit("confman", temporary).expect("a temporary value");
     }
     governance.schema = Some(SchemaBinding::Inline(schema.to_owned()));

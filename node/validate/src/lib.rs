@@ -20,7 +20,6 @@ pub mod baseline;
 mod binding_keys;
 mod binding_summaries;
 pub mod changes;
-mod compat;
 mod deadline;
 mod deploys;
 mod endings;
@@ -281,7 +280,7 @@ impl Validator {
                 review.verdict = self.validate_request(view, &review.request_id, http_reviewer(&review.review))?;
             }
             Command::ActivateStandby(activate) => activate.verdict = self.validate_activation(view, activate)?,
-            Command::PublishHeld(held) => match self.validate_timed_step(view, &held.request_id) {
+            Command::PublishWaiting(held) => match self.validate_timed_step(view, &held.request_id) {
                 // No client is waiting for the result, so record the rejection in the log.
                 Err(ValidationError::Refused(rejection)) => held.refusal = Some(rejection.to_string()),
                 verdict => held.verdict = verdict?,

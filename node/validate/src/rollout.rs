@@ -23,7 +23,7 @@ use confman_core::namespace::iter_lineage;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{DecideRollout, RolloutDecision, UndoWrite};
 use confman_core::rollout::{Batch, Choice, HeldValues, Rollout, WithheldChange, governing_rollout};
-use confman_core::safeguards::RolloutScope;
+use confman_core::rollout_settings::RolloutScope;
 use confman_core::schema::Violation;
 use confman_core::snapshot::{RolloutSnapshot, Snapshot, inheritance_layers, iter_ancestry, lineage};
 use confman_core::unsettled::{History, Unsettled, View, Withheld};

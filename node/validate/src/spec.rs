@@ -54,7 +54,7 @@ impl Validator {
             &[]
         };
         let intent = Intent {
-            delivery: delivery_of(spec.terms),
+            delivery: delivery_of(spec.options),
             unchanged: &keys_beneath_temporary_values(view, namespace, listed)?,
             ..Intent::default()
         };
@@ -86,7 +86,7 @@ impl Validator {
             delivery: if is_activation {
                 Delivery::Activation
             } else {
-                delivery_of(request.terms)
+                delivery_of(request.options)
             },
             unchanged: &unchanged,
             ..Intent::default()
@@ -131,7 +131,7 @@ impl Validator {
         id: &RequestId,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
-        let Some(request) = view.request(id)?.filter(|request| request.terms.allows_undo()) else {
+        let Some(request) = view.request(id)?.filter(|request| request.options.allows_undo()) else {
             return Ok(None);
         };
         self.defer_if(request.effective_changes().count() > MAX_INLINE_KEYS)?;
@@ -159,8 +159,8 @@ impl Validator {
     }
 }
 
-const fn delivery_of(terms: PublishingOptions) -> Delivery<'static> {
-    if terms.urgent {
+const fn delivery_of(options: PublishingOptions) -> Delivery<'static> {
+    if options.urgent {
         Delivery::Urgent
     } else {
         Delivery::Ordinary

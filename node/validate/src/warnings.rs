@@ -76,7 +76,7 @@ impl Validator {
     }
 
     /// Like [`Self::request_warnings`], for an open request whose `effect` is already computed.
-    pub fn warnings_for_effect<V: Snapshot>(
+    pub(crate) fn warnings_for_effect<V: Snapshot>(
         &self,
         view: &V,
         request: &PublishRequest,

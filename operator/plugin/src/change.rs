@@ -5,7 +5,7 @@ pub(crate) mod editor;
 mod infer;
 pub(crate) mod merge;
 pub(crate) mod proposal;
+pub(crate) mod publishing;
 pub(crate) mod sensitive;
-pub(crate) mod terms;
 pub(crate) mod value;
 pub(crate) mod view;

@@ -11,7 +11,7 @@ use confman_crds::{
 };
 use confman_translate::inheritance;
 use confman_translate::pending::is_truncated;
-use confman_translate::terms::FROZEN;
+use confman_translate::publishing::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde::Serialize;

@@ -29,7 +29,7 @@ use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 use confman_translate as translate;
 use confman_translate::inheritance::NEEDS_ADMIN;
-use confman_translate::terms::describe_undo;
+use confman_translate::publishing::describe_undo;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
@@ -253,7 +253,8 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
         return Ok(DigestCheck::Unverifiable);
     }
 
-    let terms = translate::terms::effective_terms(object).map_err(|error| integrity_error(error.to_string()))?;
+    let options =
+        translate::publishing::effective_options(object).map_err(|error| integrity_error(error.to_string()))?;
     let digest_on = |change: &KeyChange, base_version| {
         content_digest(&KeyChangeContent {
             cluster_id: &cluster_id,
@@ -269,7 +270,7 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
     let checked = if let [only] = changes.as_slice() {
         // The base version is part of the digest but not of the object, so search for it.
         (0..=MAX_BASE_VERSION)
-            .find(|version| terms.bind_to_digest(digest_on(only, *version)) == claimed)
+            .find(|version| options.bind_to_digest(digest_on(only, *version)) == claimed)
             .map(DigestCheck::SingleKey)
     } else {
         let bases = object.status.as_ref().and_then(|status| status.base_versions.as_ref());
@@ -277,7 +278,7 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
         let contents = changes
             .iter()
             .filter_map(|change| Some(digest_on(change, base_of(change)?)));
-        (terms.bind_to_digest(change_set_digest(&contents.collect::<Vec<_>>())) == claimed)
+        (options.bind_to_digest(change_set_digest(&contents.collect::<Vec<_>>())) == claimed)
             .then_some(DigestCheck::ChangeSet)
     };
     checked.ok_or_else(|| integrity_error(format!("the digest {claimed} is not of the change that it shows")))
@@ -373,8 +374,8 @@ mod tests {
 
     #[test]
     fn status_hiding_undo_window_fails_digest_check() {
-        let terms: PublishingOptions = serde_json::from_value(json!({"undoWindow": "1h"})).expect("terms");
-        let bound = terms.bind_to_digest(Digest::parse(&digest("1000", 0)).expect("a digest"));
+        let options: PublishingOptions = serde_json::from_value(json!({"undoWindow": "1h"})).expect("terms");
+        let bound = options.bind_to_digest(Digest::parse(&digest("1000", 0)).expect("a digest"));
         let checked = |window: Option<&str>| {
             let (request, namespace) = example(&json!({"digest": bound, "undoWindow": window}));
             verify_digest(&request, &namespace).map_err(|failure| failure.kind)

@@ -112,7 +112,7 @@ pub(crate) async fn list_with_details(
         let found = nodes.client.get_publish_request(id).await;
         let found = found.map_err(|error| nodes.to_failure(&format!("read request {id}"), &error))?;
         if let Some(running) = found.filter(|it| it.undone.is_none()).and_then(|it| it.temporary) {
-            let is_running = |end: &Timestamp| *end > crate::change::terms::now() || running.failure.is_some();
+            let is_running = |end: &Timestamp| *end > crate::change::publishing::now() || running.failure.is_some();
             standby.active_until = running.expires_at.filter(is_running);
             standby.failure = running.failure.or(standby.failure.take());
         }

@@ -7,7 +7,7 @@ use confman_api::ids::Timestamp;
 use confman_crds::ConfigSet;
 use confman_formats::config_set::{ManifestFile, read_values, render};
 use confman_translate::config_set::{desired_values, implied_request_spec};
-use confman_translate::terms;
+use confman_translate::publishing;
 use kube::CustomResourceExt as _;
 use serde_json::json;
 
@@ -28,7 +28,7 @@ spec:
 "#;
 
 #[test]
-fn rendered_manifest_has_the_digests_and_terms_of_admission() {
+fn rendered_manifest_has_the_digests_and_options_of_admission() {
     for text in [
         include_str!("../../../e2e/src/story/samples/values/payments.yaml"),
         include_str!("../../../e2e/src/story/checkout-values.yaml"),
@@ -40,9 +40,12 @@ fn rendered_manifest_has_the_digests_and_terms_of_admission() {
         let values = desired_values(&spec).expect("valid values").into_iter();
         let digests: BTreeMap<_, _> = values.map(|(key, value)| (key, value.digest())).collect();
         let request = implied_request_spec(None, &spec, Timestamp::default());
-        let terms = terms::from_request(&request).expect("valid terms");
+        let options = publishing::from_request(&request).expect("valid terms");
         assert_eq!(manifest.values, digests);
-        assert_eq!((manifest.terms.request, manifest.terms.prune), (terms, spec.prune));
+        assert_eq!(
+            (manifest.options.request, manifest.options.prune),
+            (options, spec.prune)
+        );
     }
 }
 

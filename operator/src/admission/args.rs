@@ -34,7 +34,7 @@ pub struct AdmissionArgs {
 }
 
 impl AdmissionArgs {
-    pub fn certificate_hosts(&self) -> Vec<String> {
+    pub(crate) fn certificate_hosts(&self) -> Vec<String> {
         let service = format!("{}.{}.svc", self.service, self.namespace);
         let mut hosts = vec![format!("{service}.cluster.local"), service];
         hosts.extend(self.further_hosts.iter().cloned());

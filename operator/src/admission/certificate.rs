@@ -50,7 +50,7 @@ struct LoadedCertificate {
 
 impl ServingCertificate {
     /// Loads the certificate from its Secret, first issuing one if it is missing or due for renewal.
-    pub async fn ensure(client: &Client, args: &AdmissionArgs) -> anyhow::Result<Self> {
+    pub(crate) async fn ensure(client: &Client, args: &AdmissionArgs) -> anyhow::Result<Self> {
         Ok(Self {
             current: Arc::new(RwLock::new(LoadedCertificate::ensure(client, args).await?)),
         })
@@ -60,7 +60,7 @@ impl ServingCertificate {
     ///
     /// A new certificate is served only after the API server has had time to trust its CA. The previous CA stays in the
     /// bundle, because another replica may still serve the old certificate.
-    pub async fn renew(&self, client: &Client, args: &AdmissionArgs) -> anyhow::Result<()> {
+    pub(crate) async fn renew(&self, client: &Client, args: &AdmissionArgs) -> anyhow::Result<()> {
         let fresh = LoadedCertificate::ensure(client, args).await?;
         webhook_configuration::inject_ca_bundle(client, &args.webhook_configuration, fresh.ca_pem.clone()).await?;
         if fresh.ca_pem != self.ca_pem() {
@@ -71,7 +71,7 @@ impl ServingCertificate {
     }
 
     /// Returns the current CA followed by the previous one, in PEM.
-    pub fn ca_pem(&self) -> String {
+    pub(crate) fn ca_pem(&self) -> String {
         self.current.read().ca_pem.clone()
     }
 
@@ -84,7 +84,7 @@ impl ServingCertificate {
         self.current.read().has_client_ca
     }
 
-    pub fn acceptor(&self) -> TlsAcceptor {
+    pub(crate) fn acceptor(&self) -> TlsAcceptor {
         self.current.read().acceptor.clone()
     }
 }

@@ -29,16 +29,18 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let cluster = admission.lookup.resolve_cluster(&request.namespace, cluster_ref).await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
 
-    // The safeguards are the settings of the rollouts and the watch. The governance digest covers rollout stages only
-    // if there are checks or a watch. So if the safeguards changed, force a new stamp, which is the only record of who
+    // The governance digest covers rollout stages only
+    // if there are checks or a watch. So if the rollout settings changed, force a new stamp, which is the only record of who
     // changed them.
-    let safeguards = |namespace: &ConfigNamespace| translate::reader_rollout::safeguards(&namespace.spec);
-    let with_same_safeguards = old.as_ref().filter(|old| safeguards(old) == safeguards(&new));
+    let rollout_settings = |namespace: &ConfigNamespace| translate::reader_rollout::rollout_settings(&namespace.spec);
+    let with_same_rollout_settings = old
+        .as_ref()
+        .filter(|old| rollout_settings(old) == rollout_settings(&new));
     let cluster = request.cluster_or_placeholder(cluster)?;
 
     let with_defaults = translate::governance_digest_with_defaults(&new.spec)?;
     // An update that changes no governance keeps the stamp, and with it the meaning of an omitted field.
-    let keeps_defaults = with_same_safeguards.is_some_and(|old| {
+    let keeps_defaults = with_same_rollout_settings.is_some_and(|old| {
         translate::governance_digest(&old.spec) == Ok(digest)
             && governance::stamped_digest(&old.metadata) == Some(with_defaults)
     });
@@ -59,7 +61,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
         stored: old
             .as_ref()
             .map(|old| (old, status.and_then(|it| it.observed_generation))),
-        old: with_same_safeguards.map(|old| &old.metadata),
+        old: with_same_rollout_settings.map(|old| &old.metadata),
         active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
         cluster,
         path,

@@ -157,7 +157,7 @@ async fn renew_edit(
 
     let edit = NewEdit {
         deletes: wanted.deletes.clone(),
-        terms: edit.terms.without_past_schedule(signer::now()),
+        options: edit.options.without_past_schedule(signer::now()),
         ..edit
     };
     let RequesterStatement {
@@ -194,7 +194,7 @@ fn attach_stamp(
         contributors: edit.contributors,
         deletes: edit.deletes,
         replaced: edit.replaced,
-        ..ConfigSetEdit::default().with_terms(spec.terms())
+        ..ConfigSetEdit::default().with_options(spec.options())
     })
 }
 

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use confman_api::ids::ClusterId;
 use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster, PublishRequestSpec, REVIEW_OFF};
-use confman_translate::terms;
+use confman_translate::publishing;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
 use kube::api::{ListParams, PostParams};
@@ -17,7 +17,7 @@ use crate::runtime::conditions;
 
 /// The cluster that a stamp is issued for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TargetCluster {
+pub(crate) struct TargetCluster {
     pub id: ClusterId,
     /// Kubernetes namespace and name of the `ConfmanCluster`.
     pub namespaced_name: (String, String),
@@ -32,7 +32,7 @@ pub struct TargetCluster {
 }
 
 impl TargetCluster {
-    pub fn from_cluster(cluster: &ConfmanCluster) -> Result<Self, Denial> {
+    pub(crate) fn from_cluster(cluster: &ConfmanCluster) -> Result<Self, Denial> {
         let (id, status) = (ClusterId::parse(&cluster_id(cluster)), cluster.status.as_ref());
         Ok(Self {
             id: id.map_err(|error| Denial::internal(format!("status.clusterId: {error}")))?,
@@ -44,7 +44,7 @@ impl TargetCluster {
         })
     }
 
-    pub fn group_patterns(cluster: &ConfmanCluster) -> Vec<String> {
+    pub(crate) fn group_patterns(cluster: &ConfmanCluster) -> Vec<String> {
         let identity = cluster.spec.identity.as_ref();
         identity.map(|identity| identity.groups.clone()).unwrap_or_default()
     }
@@ -83,7 +83,7 @@ impl ApiServerLookup {
     }
 
     /// Gets an object, or `None` if it is missing or unparsable. Accepts untrusted names.
-    pub async fn get_object<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denial>
+    pub(crate) async fn get_object<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denial>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
     {
@@ -121,14 +121,18 @@ impl ApiServerLookup {
         Ok(found)
     }
 
-    pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<TargetCluster, Denial> {
+    pub(crate) async fn cluster_of_namespace(
+        &self,
+        kubernetes_namespace: &str,
+        name: &str,
+    ) -> Result<TargetCluster, Denial> {
         let namespace = self.get_config_namespace(kubernetes_namespace, name).await?;
         self.resolve_cluster(kubernetes_namespace, &namespace.spec.cluster_ref)
             .await
     }
 
     /// Resolves the cluster for a new publish request. Except on a dry run, denies the request if its config namespace
-    /// forbids its terms.
+    /// forbids its options.
     pub(super) async fn cluster_for_request(
         &self,
         request: &AdmissionRequest<'_>,
@@ -149,9 +153,9 @@ impl ApiServerLookup {
                 found => found?,
             };
             // Skip this on a dry run: Flux first dry-runs a whole commit, which may also contain the workflow change
-            // that allows these terms.
+            // that allows these options.
             if !request.dry_run {
-                terms::check_allowed(terms::from_request(spec)?, &namespace)?;
+                publishing::check_allowed(publishing::from_request(spec)?, &namespace)?;
             }
             self.resolve_cluster(&request.namespace, &namespace.spec.cluster_ref)
                 .await
@@ -192,7 +196,7 @@ impl ApiServerLookup {
     }
 
     /// Resolves `reference`, whose namespace defaults to `kubernetes_namespace`.
-    pub async fn resolve_cluster(
+    pub(crate) async fn resolve_cluster(
         &self,
         kubernetes_namespace: &str,
         reference: &ClusterRef,

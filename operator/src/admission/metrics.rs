@@ -95,7 +95,7 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    pub fn record_review(&self, result: &AdmissionResult, elapsed: Duration) {
+    pub(crate) fn record_review(&self, result: &AdmissionResult, elapsed: Duration) {
         observe_latency(&self.review_latency, result, elapsed);
     }
 

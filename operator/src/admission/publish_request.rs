@@ -69,7 +69,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     let spec = translate::request_spec(&object.spec)?;
     validate("spec", &object.spec)?;
     translate::object_size::check_room_for_status("spec", &object.spec)?;
-    translate::terms::check_schedule(spec.terms, super::signer::now())?;
+    translate::publishing::check_schedule(spec.options, super::signer::now())?;
     let cluster = admission.lookup.cluster_for_request(request, &object.spec).await?;
     super::nodes::check_no_plain_secret(admission, &request.namespace, &spec).await?;
     let statement = RequesterStatement {
@@ -232,7 +232,7 @@ fn check_digest_and_state(object: &PublishRequestObject, review: &Review) -> Res
         )));
     }
     if review.decision == "Undo" {
-        return translate::terms::check_undoable(&object.status, super::signer::now()).map_err(Denial::conflict);
+        return translate::publishing::check_undoable(&object.status, super::signer::now()).map_err(Denial::conflict);
     }
     match request_state::parse(object.status.state.as_deref()) {
         Some(state) if state.is_final() => Err(Denial::conflict(format!(

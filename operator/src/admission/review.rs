@@ -16,14 +16,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 #[derive(Debug, Deserialize)]
-pub struct AdmissionReview<'a> {
+pub(crate) struct AdmissionReview<'a> {
     #[serde(borrow)]
     pub request: AdmissionRequest<'a>,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct AdmissionRequest<'a> {
+pub(crate) struct AdmissionRequest<'a> {
     /// Identifies this admission call; the response must carry the same UID.
     pub uid: String,
     pub resource: Resource,
@@ -61,7 +61,7 @@ impl AdmissionRequest<'_> {
 }
 
 #[derive(Debug, Deserialize)]
-pub struct Resource {
+pub(super) struct Resource {
     /// Plural name, such as `publishrequests`.
     pub resource: String,
 }
@@ -96,16 +96,16 @@ impl Denial {
         Self { code, reason, message }
     }
 
-    pub fn forbidden(message: impl Into<String>) -> Self {
+    pub(crate) fn forbidden(message: impl Into<String>) -> Self {
         Self::new(FORBIDDEN_CODE, "Forbidden", message.into())
     }
 
-    pub fn invalid(message: impl Into<String>) -> Self {
+    pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self::new(422, "Invalid", message.into())
     }
 
     /// A prerequisite or the current state does not allow the request; a later retry may succeed (409).
-    pub fn conflict(message: impl Into<String>) -> Self {
+    pub(crate) fn conflict(message: impl Into<String>) -> Self {
         Self::new(CONFLICT_CODE, "Conflict", message.into())
     }
 
@@ -205,7 +205,7 @@ pub(super) fn validate(field: &str, value: &impl garde::Validate<Context = ()>) 
 
 /// One `add` or `remove` operation of a JSON patch (RFC 6902).
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct PatchOp {
+pub(crate) struct PatchOp {
     op: &'static str,
     path: String,
     value: Value,
@@ -213,7 +213,7 @@ pub struct PatchOp {
 
 impl PatchOp {
     /// Sets the JSON pointer `path` to `value`, replacing any existing value.
-    pub fn set(path: impl Into<String>, value: Value) -> Self {
+    pub(crate) fn set(path: impl Into<String>, value: Value) -> Self {
         Self {
             op: "add",
             path: path.into(),
@@ -231,7 +231,7 @@ impl PatchOp {
 }
 
 /// The patch to apply to an allowed object (possibly empty), or the denial.
-pub type AdmissionResult = Result<Vec<PatchOp>, Denial>;
+pub(crate) type AdmissionResult = Result<Vec<PatchOp>, Denial>;
 
 /// What admission does to an object of a team that it allows.
 #[derive(Default)]

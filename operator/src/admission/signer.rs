@@ -43,7 +43,7 @@ impl Signer {
     }
 
     /// Reloads the keys from their Secret, rotates them if due, and publishes the public keys.
-    pub async fn renew(&self, client: &Client, namespace: &str) -> anyhow::Result<()> {
+    pub(crate) async fn renew(&self, client: &Client, namespace: &str) -> anyhow::Result<()> {
         let fresh = Self::load_or_create(client, namespace).await?;
         *self.keys.write() = fresh.keys.into_inner();
         Ok(())
@@ -88,14 +88,14 @@ impl Signer {
 
     /// Returns `statement` with a MAC in place of a signature, as the webhook writes it into objects. The MAC proves
     /// that the webhook saw the statement; nodes do not accept it.
-    pub fn attach_mac<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
+    pub(crate) fn attach_mac<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
         let signed = self.sign(statement, dry_run)?;
         Ok(if dry_run { signed } else { with_mac(signed) })
     }
 
     /// Verifies the MAC of a stored stamp (or the signature that release 0.1 stored), and returns the stamp signed by
     /// the key that it names. That key may have expired.
-    pub fn verify_mac<S: Statement>(&self, stored: Signed<S>) -> Result<Signed<S>, Denial> {
+    pub(crate) fn verify_mac<S: Statement>(&self, stored: Signed<S>) -> Result<Signed<S>, Denial> {
         let (expected, key_id) = (signed_digest(&stored), &stored.key_id);
         let keys = self.keys.read();
         let pair = keys.find_by_id(key_id);

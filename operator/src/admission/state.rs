@@ -21,7 +21,7 @@ impl Admission {
     /// Fails unless the admission policies, webhook and CRD rules were intact at the last check and cover
     /// `kubernetes_namespace`. Call this before signing: without those guards, a stored statement proves nothing about
     /// its author.
-    pub fn check_guards(&self, kubernetes_namespace: &str) -> Result<(), Denial> {
+    pub(crate) fn check_guards(&self, kubernetes_namespace: &str) -> Result<(), Denial> {
         let violation = self.guards.violation_in(kubernetes_namespace);
         violation.map_or(Ok(()), |violation| Err(Denial::internal(violation)))
     }

@@ -16,7 +16,6 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 
 use super::args::CheckArgs;
-pub use crate::compat::in_cli_check::*;
 use crate::error::with_causes;
 use crate::reason::Reason;
 use crate::runtime::conditions::{self, STAMP_KEY_EXPIRES};

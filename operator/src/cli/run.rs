@@ -11,7 +11,6 @@ use kube::{Client, Config};
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-pub use crate::compat::in_cli_run::*;
 use crate::controllers::{cluster, config_set, namespace, request, rollout};
 use crate::runtime::args::RunConfig;
 use crate::runtime::caches::stores::Stores;
@@ -174,12 +173,12 @@ async fn run_controllers(
     let rollouts = context.namespace_changes.share(namespaces.store());
     let rollouts = rollouts.reconcile_on(rollout_rx);
 
-    context.set_stores(Stores {
+    context.stores = Stores {
         clusters: clusters.store(),
         namespaces: namespaces.store(),
         requests: requests.store(),
         sets: sets.store(),
-    });
+    };
     let context = Arc::new(context);
 
     context.guards.check(&context.client).await;
@@ -196,7 +195,7 @@ async fn run_controllers(
                 .guards
                 .watch(&guard_client, &context.metrics, stop.clone())
                 .boxed(),
-            context.request_queue().run_dispatcher(request_tx, stop.clone()).boxed(),
+            context.request_queue.run_dispatcher(request_tx, stop.clone()).boxed(),
             follow::run(follow_client, triggers, context.clone(), stop.clone()).boxed(),
             sweep::run(context.clone(), stop.clone()).boxed(),
             cluster::cut_off::run(context.clone(), stop.clone()).boxed(),
@@ -211,7 +210,7 @@ async fn run_controllers(
     // A controller that is stopped before its initial list completes would wait for that list forever.
     let stopped_early = async {
         stop.cancelled().await;
-        context.stores().wait_until_ready().now_or_never().is_none()
+        context.stores.wait_until_ready().now_or_never().is_none()
     };
     tokio::select! {
         _ = all_tasks => {}

@@ -56,7 +56,7 @@ pub(crate) fn has_no_keys(projection: &Projection, files: &Files) -> bool {
 
 /// Names an open request for `owner` that no `ConfigSet` has made.
 pub(crate) fn find_open_request(owner: &ConfigNamespace, context: &Context) -> Option<String> {
-    let open_request = context.stores().requests.find(|request| {
+    let open_request = context.stores.requests.find(|request| {
         request.metadata.namespace == owner.metadata.namespace
             && request.spec.namespace_ref.name == owner.name_any()
             && request.spec.config_set_ref.is_none()
@@ -127,7 +127,7 @@ impl FirstValues<'_> {
     /// Finds a `ConfigSet` with keys for this projection, none of which the store has.
     async fn find_unpublished_set(&self, client: &OperatorClient, context: &Context) -> Result<Option<String>, Error> {
         let owner = self.owner;
-        let mut sets = context.stores().sets.state_filter(|set| {
+        let mut sets = context.stores.sets.state_filter(|set| {
             set.targets_namespace(owner.metadata.namespace.as_ref(), &owner.name_any()) && set.is_permanent()
         });
         sets.sort_by_key(|set| set.name_any());

@@ -92,7 +92,7 @@ fn with_applied_deploys(changes: &BTreeSet<u64>, rollout: &RolloutView, config_m
 pub(crate) fn assume_history(object: &ConfigNamespace, context: &Context) -> Result<StoreHistory, Error> {
     let names = ClusterNames::referred_to_by(object);
     let cluster = context
-        .stores()
+        .stores
         .clusters
         .find(|cluster| ClusterNames::for_cluster(cluster) == names);
     let history = cluster.and_then(|cluster| {

@@ -78,7 +78,7 @@ fn active_projections(
         .projections
         .active
         .get_with(&object.uid().unwrap_or_default(), Arc::clone)?;
-    let current = context.stores().namespaces.get(&ObjectRef::from_obj(object))?;
+    let current = context.stores.namespaces.get(&ObjectRef::from_obj(object))?;
     let is_unchanged = current.metadata.uid == object.metadata.uid
         && current.metadata.generation == active.generation
         && current.metadata.deletion_timestamp.is_none();

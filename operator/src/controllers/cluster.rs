@@ -14,7 +14,7 @@ mod client_tls;
 pub(crate) mod cut_off;
 mod execute;
 mod former_admins;
-pub mod governance;
+pub(crate) mod governance;
 mod identity;
 mod image;
 mod members;
@@ -40,7 +40,6 @@ use tokio_util::sync::CancellationToken;
 
 use self::model::{ClusterPhase, ExecutionResult};
 use self::plan::recovery;
-pub use crate::compat::in_controllers_cluster::*;
 use crate::error::{Error, with_causes};
 use crate::reason::Reason;
 use crate::runtime::context::{Context, EventSpec};
@@ -56,13 +55,13 @@ const CHANGING_REQUEUE_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a stalled cluster is polled, since the user's fix is usually made in an object that is not watched.
 const STALLED_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 
-pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfmanCluster> {
+pub(crate) fn build_controller(client: &Client, context: &Context) -> Controller<ConfmanCluster> {
     Controller::new(context.watched_api::<ConfmanCluster>(client), watches::config())
         .owns(context.watched_api::<StatefulSet>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
 
-pub async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, stop: CancellationToken) {
+pub(crate) async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, stop: CancellationToken) {
     let (store, (wake, woken)) = (controller.store(), futures::channel::mpsc::unbounded());
     let reconciling = controller
         .reconcile_on(woken)

@@ -29,7 +29,6 @@ use tokio_util::sync::CancellationToken;
 
 use self::model::EditState;
 pub(super) use self::order::find_premature_deletes;
-pub use crate::compat::in_controllers_config_set::*;
 use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
@@ -42,7 +41,7 @@ const MAX_CONCURRENT_RECONCILES: u16 = 4;
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 
 /// Builds the controller, which caches only a summary of each `ConfigSet`, without its values.
-pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
+pub(crate) fn build_controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
     let (sets, writer) = reflector::store::<ConfigSetSummary>();
     let (sender, dependents) = mpsc::unbounded();
     // These triggers come from the watch that fills the cache, in the same poll, so that a triggered set always finds the
@@ -72,7 +71,7 @@ pub fn build_controller(client: &Client, context: &Context) -> Controller<Config
         .trigger_backoff(watches::ConstantBackoff)
 }
 
-pub async fn run(
+pub(crate) async fn run(
     controller: Controller<ConfigSetSummary>,
     _client: &Client,
     context: Arc<Context>,
@@ -137,12 +136,12 @@ async fn reconcile(summary: Arc<ConfigSetSummary>, context: Arc<Context>) -> Res
 /// should be retried with backoff.
 async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> Result<Option<Duration>, Error> {
     // What a set prunes, and when, depends on the other sets and on their namespaces.
-    if context.stores().namespaces.wait_until_ready().await.is_err() {
+    if context.stores.namespaces.wait_until_ready().await.is_err() {
         return Ok(None);
     }
     // Read the progress of the rollouts before the live values. Newer progress could be that of an undo, and make the
     // set look successful.
-    let reach = delivery::Reach::of(summary, context.stores());
+    let reach = delivery::Reach::of(summary, &context.stores);
     let Some((observed, client)) = Box::pin(observe::observe(summary, context)).await? else {
         // The set is deleted or terminating.
         return Ok(Some(RESYNC_INTERVAL));

@@ -83,11 +83,11 @@ pub(super) async fn add_to_request_status(
         .is_some_and(|stored| stored.reason == DeliveryReason::Undone);
 
     let own = context
-        .stores()
+        .stores
         .namespaces
         .get(&ObjectRef::new(name).within(&object.namespace().unwrap_or_default()));
     let descendants = own
-        .map(|own| monitored_descendants(&own, context.stores()))
+        .map(|own| monitored_descendants(&own, &context.stores))
         .unwrap_or_default();
 
     // The nodes record the expiry of a temporary change as an undo in their own name.
@@ -312,7 +312,7 @@ async fn get_rollout_status(
     name: &str,
     context: &Context,
 ) -> Result<Option<(NamespacePath, ConfigNamespaceStatus)>, Error> {
-    let cached = context.stores().namespaces.get(&ObjectRef::new(name).within(namespace));
+    let cached = context.stores.namespaces.get(&ObjectRef::new(name).within(namespace));
     let has_no_rollouts = |cached: &ConfigNamespace| {
         let is_unconfigured = cached.spec.watch.is_none()
             && cached.spec.rollout.is_none()

@@ -10,7 +10,6 @@ use confman_translate as translate;
 use confman_translate::cluster_roles::CLUSTER_ADMIN_ROLE;
 use kube::{Resource, ResourceExt as _};
 
-pub use crate::compat::in_controllers_governance::*;
 use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::node_client::result_cache::{
@@ -20,7 +19,7 @@ use crate::reason::{Cause, Reason};
 use crate::runtime::signing::StampSigner;
 
 /// Returns a hint with the command by which a user with the `govern` verb gets the object stamped again.
-pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
+pub(crate) fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
     let (access, command) = (cluster_access_hint(object), restamp_command(object));
     format!("{access}To have it stamped in your name: {command}")
 }
@@ -43,7 +42,7 @@ fn restamp_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     translate::kubectl::restamp_command(&namespace, &K::kind(&()), &name, object.annotations())
 }
 
-pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
+pub(crate) fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     let kind = K::kind(&()).to_lowercase();
     format!(
         "kubectl confman -n {} approve {kind}/{}",

@@ -40,7 +40,6 @@ use tokio_util::sync::CancellationToken;
 
 use self::model::{ClusterView, DeclareResult, Plan, is_ready_and_current};
 use self::sync::SyncResult;
-pub use crate::compat::in_controllers_namespace::*;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
@@ -61,7 +60,7 @@ const MAX_RESYNC_INTERVAL: Duration = Duration::from_mins(30);
 const COUNTS_RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// Builds the controller, whose cache all others share. It leaves out the metadata that is as large as the object itself.
-pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
+pub(crate) fn build_controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
     let events = watcher(context.watched_api::<ConfigNamespace>(client), watches::config());
     context.namespace_changes.cache(events.modify(|object| {
         object.metadata.managed_fields = None;
@@ -69,7 +68,7 @@ pub fn build_controller(client: &Client, context: &Context) -> Controller<Config
     }))
 }
 
-pub async fn run(
+pub(crate) async fn run(
     controller: Controller<ConfigNamespace>,
     client: &Client,
     context: Arc<Context>,
@@ -123,7 +122,7 @@ fn defer_to_backlog(object: &ConfigNamespace, uid: &str, context: &Context) -> b
         return true;
     }
     // The log has no entry until this process has reconciled the object. `push` returns false if it is queued already.
-    context.reconcile_log().by_uid.get_with(uid, |_| ()).is_none() && context.backlog.push(object)
+    context.reconcile_log.by_uid.get_with(uid, |_| ()).is_none() && context.backlog.push(object)
 }
 
 /// Returns true once, for the trigger from the status write that made a new object ready. The change stream reports the
@@ -178,7 +177,7 @@ fn resync_interval(object: &ConfigNamespace, context: &Context) -> Duration {
     if !has_restart_stage(&object.spec) || !object.spec.webhooks.is_empty() {
         return RESYNC_INTERVAL;
     }
-    let count = u32::try_from(context.stores().namespaces.len()).unwrap_or(u32::MAX);
+    let count = u32::try_from(context.stores.namespaces.len()).unwrap_or(u32::MAX);
     (RESYNC_SPACING * count).clamp(RESYNC_INTERVAL, MAX_RESYNC_INTERVAL)
 }
 
@@ -240,7 +239,7 @@ async fn reconcile_namespace(
     let mut resync_delay = resync_interval(object, context);
     if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &conditions::now()) {
         if status::differs_in_counts_only(&observed, &status)
-            && !context.count_update_limiter().try_acquire(Instant::now())
+            && !context.count_update_limiter.try_acquire(Instant::now())
         {
             resync_delay = resync_delay.min(COUNTS_RETRY_DELAY);
         } else {
@@ -346,7 +345,7 @@ mod tests {
                 "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"}});
             let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
             record_whether_new(&object, "u", &context);
-            context.reconcile_log().begin(ControllerKind::ConfigNamespace, &object);
+            context.reconcile_log.begin(ControllerKind::ConfigNamespace, &object);
 
             let status = json!({"observedGeneration": 1, "revision": 7, "conditions": [{"type": "Ready",
                 "status": ready, "reason": "Declared", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]});

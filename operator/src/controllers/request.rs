@@ -36,7 +36,6 @@ use tokio_util::sync::CancellationToken;
 use self::model::{Plan, RelayResult, RequestLookup};
 use self::observe::Observation;
 pub(crate) use self::requeue::RESYNC_INTERVAL;
-pub use crate::compat::in_controllers_request::*;
 use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
@@ -53,23 +52,23 @@ const MAX_CONCURRENT_RECONCILES: u16 = 16;
 
 /// Builds the controller. It does not filter events by generation, because reviews are written to the status, which
 /// leaves the generation unchanged.
-pub fn build_controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
+pub(crate) fn build_controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
     let events = archive::watch_unarchived(context.watched_api(client));
     context.request_changes.cache(events)
 }
 
-pub async fn run(
+pub(crate) async fn run(
     controller: Controller<RequestSummary>,
     client: &Client,
     context: Arc<Context>,
     stop: CancellationToken,
 ) {
     let store = controller.store();
-    let (revisions, synced_requests) = (context.declaration_cache().clone(), context.synced_requests().clone());
+    let (revisions, synced_requests) = (context.declaration_cache.clone(), context.synced_requests.clone());
 
     // When a `ConfigNamespace` is declared again, reconcile its open requests. On any change to it, reconcile its
     // requests that are being rolled out.
-    let caches = context.stores().clone();
+    let caches = context.stores.clone();
     let namespace_dependents = move |config_namespace: &ConfigNamespace| {
         // Tells whether its cluster ID, revision or freeze has changed since the previous event.
         let change = revisions.record(config_namespace);
@@ -116,7 +115,7 @@ pub async fn run(
 
     // When a cluster is available, reconcile its requests that are in backoff, including those in other Kubernetes
     // namespaces.
-    let (requests, stores, backoffs) = (controller.store(), context.stores().clone(), context.backoffs.clone());
+    let (requests, stores, backoffs) = (controller.store(), context.stores.clone(), context.backoffs.clone());
     let cluster_dependents = move |cluster: ConfmanCluster| {
         let (names, is_serving) = (ClusterNames::for_cluster(&cluster), is_available(&cluster));
         let needs_reconcile = |summary: &RequestSummary| {
@@ -152,12 +151,12 @@ async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Resul
     if let Some(action) = skip_if_synced(&summary, &uid, &context).await {
         // No reconcile is needed, so release the request's slot in the fair queue, if it had one.
         let namespace = summary.namespace().unwrap_or_default();
-        context.request_queue().forget(&namespace, &summary.name_any());
+        context.request_queue.forget(&namespace, &summary.name_any());
         context.backoffs.reset(&uid);
         return Ok(action);
     }
     // The request is now queued, and the queue triggers it again when its turn comes.
-    if !context.request_queue().admit_or_enqueue(&summary) {
+    if !context.request_queue.admit_or_enqueue(&summary) {
         return Ok(Action::requeue(RESYNC_INTERVAL));
     }
     let work = Box::pin(reconcile_request(&summary, &context));
@@ -189,7 +188,7 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
     if summary.status.archived {
         return Some(Action::await_change());
     }
-    let (synced, now) = (context.synced_requests(), jiff::Timestamp::now());
+    let (synced, now) = (&context.synced_requests, jiff::Timestamp::now());
     // The progress of a rollout is in the status of `ConfigNamespace`s, which this check does not compare.
     if summary.status.is_delivering || !synced.is_unchanged(uid, summary.resource_version().as_deref()) {
         return None;
@@ -198,7 +197,7 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
     let mut archive_delay = None;
     if summary.is_final() {
         // Without a delay, the request is due to be archived, which only a full reconcile does.
-        archive_delay = Some(archive::delay(summary, context.stores(), now)?);
+        archive_delay = Some(archive::delay(summary, &context.stores, now)?);
         let may_be_undone = summary.is_undoable(now) || summary.latest_undo_until().is_some_and(|end| now <= end);
         // An undo over HTTP changes only the view, so the nodes are asked below for as long as one is possible.
         if !may_be_undone {
@@ -223,7 +222,7 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
 /// Whether the request's cluster is known to be down. If so, this also arranges for the request to be triggered when
 /// the cluster is back, so it needs no backoff.
 fn waits_for_cluster(summary: &RequestSummary, context: &Context) -> bool {
-    let cluster = context.stores().cluster_of(summary);
+    let cluster = context.stores.cluster_of(summary);
     cluster.is_some_and(|cluster| context.waits_for(&cluster))
 }
 
@@ -277,7 +276,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
         && !result.needs_timed_retry()
         && !matches!(plan, Plan::Wait(_))
     {
-        context.synced_requests().remember(&uid, version.clone(), view);
+        context.synced_requests.remember(&uid, version.clone(), view);
     }
     if let Some(requeue) = next_reconcile(summary, &plan, &result, context) {
         return Ok(requeue);
@@ -288,7 +287,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     if written_version != summary.resource_version() {
         return Ok(Requeue::Scheduled(Action::requeue(RESYNC_INTERVAL)));
     }
-    if let Some(delay) = archive::delay(summary, context.stores(), jiff::Timestamp::now()) {
+    if let Some(delay) = archive::delay(summary, &context.stores, jiff::Timestamp::now()) {
         return Ok(Requeue::Scheduled(Action::requeue(delay)));
     }
     archive::archive(summary, context).await?;

@@ -212,7 +212,7 @@ async fn advance_all(
 
     // The legacy planner runs whatever the ledger's scope lacks. The oldest nodes do not even store the settings, so
     // `awaits_handover` is false for them.
-    if declared.settings.safeguards().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
+    if declared.settings.rollout_settings().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
         let declared_at = saturating_i64(declared.revision);
         results.extend(Box::pin(legacy::advance(owner, cluster_id, declared_at, &mut progress)).await);
     }
@@ -264,9 +264,9 @@ async fn advance(
     progress: &mut RolloutProgress,
     resting: &Resting,
 ) -> Result<Option<Duration>, Error> {
-    let safeguards = declared.settings.safeguards();
-    let covers_all = !safeguards.awaits_handover(Some(state.scope));
-    let plan = safeguards.into_plan(state.scope);
+    let rollout_settings = declared.settings.rollout_settings();
+    let covers_all = !rollout_settings.awaits_handover(Some(state.scope));
+    let plan = rollout_settings.into_plan(state.scope);
 
     // The settings and the ledger were read separately, and may have different stages.
     if !state.view.stages.iter().eq(plan.stages.iter().map(|stage| &stage.name)) {

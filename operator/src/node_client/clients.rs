@@ -8,21 +8,20 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client, ResourceExt as _};
 
-pub use crate::compat::in_node_client_clients::*;
 use crate::error::NodeClientError;
 use crate::names::ClusterNames;
 use crate::uid_map::UidMap;
 
 /// Port of the nodes' internal API, which only the operator calls.
-pub const INTERNAL_PORT: u16 = 8444;
-pub const PEER_PORT: u16 = 8445;
+pub(crate) const INTERNAL_PORT: u16 = 8444;
+pub(crate) const PEER_PORT: u16 = 8445;
 /// Time limit for a request to a node. It exceeds the node's own waits: up to 10 s for a commit, and during bootstrap
 /// up to 15 s for the first leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
-pub const CA_ENTRY: &str = "ca.crt";
-pub const CERTIFICATE_ENTRY: &str = "tls.crt";
-pub const KEY_ENTRY: &str = "tls.key";
+pub(crate) const CA_ENTRY: &str = "ca.crt";
+pub(crate) const CERTIFICATE_ENTRY: &str = "tls.crt";
+pub(crate) const KEY_ENTRY: &str = "tls.key";
 
 /// Fixed addresses for a cluster whose nodes do not run in their pods, as in tests.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,22 +35,15 @@ pub struct AddressOverride {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeAddress {
     pub pod: String,
-    #[doc(hidden)]
-    pub courier_url: String,
+    /// `https://host:port` of the internal API, for the operator.
+    pub internal_url: String,
     /// `host:port` for Raft peers.
     pub peer_address: String,
 }
 
-impl NodeAddress {
-    /// `https://host:port` of the internal API, for the operator.
-    pub fn internal_url(&self) -> &str {
-        &self.courier_url
-    }
-}
-
 /// Parses an address override: `NAMESPACE/NAME=` followed by one `INTERNAL_URL|PEER_ADDRESS` for each node, separated
 /// by commas.
-pub fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
+pub(crate) fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
     let invalid = || format!("{text:?} is not NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…");
     let (cluster, nodes) = text.split_once('=').ok_or_else(invalid)?;
     let (_, name) = cluster.split_once('/').ok_or_else(invalid)?;
@@ -59,7 +51,7 @@ pub fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
         let (internal_url, peer_address) = node.split_once('|').ok_or_else(invalid)?;
         Ok(NodeAddress {
             pod: format!("{name}-{ordinal}"),
-            courier_url: internal_url.to_owned(),
+            internal_url: internal_url.to_owned(),
             peer_address: peer_address.to_owned(),
         })
     });
@@ -101,7 +93,7 @@ impl NodeClients {
             let host = names.host(ordinal);
             NodeAddress {
                 pod: names.pod(ordinal),
-                courier_url: format!("https://{host}:{INTERNAL_PORT}"),
+                internal_url: format!("https://{host}:{INTERNAL_PORT}"),
                 peer_address: format!("{host}:{PEER_PORT}"),
             }
         };
@@ -136,7 +128,7 @@ impl NodeClients {
         };
         let nodes = self.addresses(cluster, count);
         let options = OperatorClientOptions {
-            endpoints: nodes.into_iter().map(|node| node.courier_url).collect(),
+            endpoints: nodes.into_iter().map(|node| node.internal_url).collect(),
             ca_pem: entry(CA_ENTRY)?,
             certificate_pem: entry(CERTIFICATE_ENTRY)?,
             key_pem: entry(KEY_ENTRY)?,
@@ -147,7 +139,7 @@ impl NodeClients {
 }
 
 /// Returns `spec.replicas`, or the number of members if that is higher during a scale-down.
-pub fn node_count(cluster: &ConfmanCluster) -> usize {
+pub(crate) fn node_count(cluster: &ConfmanCluster) -> usize {
     let members = cluster.status.as_ref().map_or(0, |status| status.members.len());
     usize::try_from(cluster.spec.replicas).unwrap_or(0).max(members)
 }

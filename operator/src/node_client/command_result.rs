@@ -4,7 +4,6 @@ use confman_api::client::ClientError;
 use confman_api::internal::Rejection;
 use serde_json::Value;
 
-pub use crate::compat::in_node_client_command_result::*;
 use crate::error::Error;
 
 /// A node's final response to a command: accepted or rejected, as opposed to a transient failure.
@@ -26,7 +25,10 @@ impl<T> CommandResult<T> {
 
 /// Converts a node's response to a `CommandResult`, or to an `Error` if a retry could have a different outcome.
 /// `action` names the operation in that error.
-pub fn classify_response<T>(response: Result<T, ClientError>, action: &'static str) -> Result<CommandResult<T>, Error> {
+pub(crate) fn classify_response<T>(
+    response: Result<T, ClientError>,
+    action: &'static str,
+) -> Result<CommandResult<T>, Error> {
     match response {
         Ok(accepted) => Ok(CommandResult::Accepted(accepted)),
         Err(ClientError::Refused(rejection, problem)) => {
@@ -54,7 +56,7 @@ pub fn classify_response<T>(response: Result<T, ClientError>, action: &'static s
 }
 
 /// Returns the variant name of `rejection`, such as `SelfApproval`, as a stable condition reason.
-pub fn rejection_reason(rejection: &Rejection) -> String {
+pub(crate) fn rejection_reason(rejection: &Rejection) -> String {
     let json = serde_json::to_value(rejection).unwrap_or_default();
     let name = match &json {
         Value::String(name) => name.as_str(),

@@ -14,7 +14,6 @@ use confman_translate::text::truncate;
 use serde_json::json;
 
 use super::command_result::CommandResult;
-pub use crate::compat::in_node_client_result_cache::*;
 use crate::uid_map::UidMap;
 
 /// How long a cached result is reused. Shorter than the resync interval, so that every resync resends the command.
@@ -24,7 +23,7 @@ const MAX_MESSAGE_BYTES: usize = 1024;
 
 /// Recent command results, by the UID of the reconciled object. Clones share state; a restart only causes one resend.
 #[derive(Clone, Default)]
-pub struct ResultCache {
+pub(crate) struct ResultCache {
     pub(crate) by_uid: UidMap<Vec<CacheEntry>>,
 }
 
@@ -42,14 +41,14 @@ impl CacheEntry {
 }
 
 impl ResultCache {
-    pub fn for_object(&self, uid: &str) -> CachedResults {
+    pub(crate) fn for_object(&self, uid: &str) -> CachedResults {
         let fresh = |all: &Vec<CacheEntry>| all.iter().filter(|entry| entry.is_fresh()).cloned().collect();
         CachedResults(self.by_uid.get_with(uid, fresh).unwrap_or_default())
     }
 
     /// Caches the `result` of the command with cache key `key` for object `uid`, and drops that object's expired
     /// entries.
-    pub fn insert(&self, uid: &str, key: Digest, result: CommandResult<()>) {
+    pub(crate) fn insert(&self, uid: &str, key: Digest, result: CommandResult<()>) {
         self.by_uid.update(uid, |all| {
             all.retain(CacheEntry::is_fresh);
             let stored_at = Instant::now();
@@ -60,10 +59,10 @@ impl ResultCache {
 
 /// The unexpired cached results of one object.
 #[derive(Clone, Debug, Default)]
-pub struct CachedResults(Vec<CacheEntry>);
+pub(crate) struct CachedResults(Vec<CacheEntry>);
 
 impl CachedResults {
-    pub fn get(&self, key: Digest) -> Option<&CommandResult<()>> {
+    pub(crate) fn get(&self, key: Digest) -> Option<&CommandResult<()>> {
         let entry = self.0.iter().find(|entry| entry.key == key)?;
         Some(&entry.result)
     }
@@ -71,17 +70,17 @@ impl CachedResults {
 
 /// Returns the cache key for relaying `review`. It includes the config namespace's `revision`, so that a change of the
 /// namespace's rules invalidates the cached result.
-pub fn review_cache_key(review: &Review, revision: Option<i64>) -> Digest {
+pub(crate) fn review_cache_key(review: &Review, revision: Option<i64>) -> Digest {
     Digest::of_canonical(&json!([review, revision]))
 }
 
-pub fn is_stamped_after(review: &Review, instant: Timestamp) -> bool {
+pub(crate) fn is_stamped_after(review: &Review, instant: Timestamp) -> bool {
     let stamped = review.stamp.as_ref().map(|stamp| Timestamp::parse(&stamp.time));
     stamped.is_some_and(|time| time.is_ok_and(|time| time > instant))
 }
 
 /// Sorts withdrawals and rejections first, so that a retracted approval cannot complete a request.
-pub fn sort_for_relay<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'a Review> {
+pub(crate) fn sort_for_relay<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'a Review> {
     let mut reviews: Vec<_> = reviews.collect();
     reviews.sort_by_key(|review| match translate::parse_decision(&review.decision) {
         Ok(Decision::Withdraw | Decision::Reject) | Err(_) => 0,
@@ -91,7 +90,7 @@ pub fn sort_for_relay<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'a 
     reviews
 }
 
-pub fn to_refused_review(review: &Review, reason: &str, message: &str) -> RefusedReview {
+pub(crate) fn to_refused_review(review: &Review, reason: &str, message: &str) -> RefusedReview {
     RefusedReview {
         reviewer: review.reviewer.clone(),
         decision: review.decision.clone(),

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 /// The node image of the same version as this operator.
-pub const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CARGO_PKG_VERSION"));
+pub(crate) const DEFAULT_NODE_IMAGE: &str = concat!("localhost/confman-node:", env!("CARGO_PKG_VERSION"));
 
 /// Options of `run`.
 #[derive(Clone, Debug, clap::Args)]

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use confman_api::ids::Timestamp;
 
-pub use crate::compat::in_runtime_backoff::*;
 use crate::error::Error;
 use crate::uid_map::{Forget as _, UidMap};
 
@@ -16,11 +15,11 @@ const MAX_DELAY: Duration = Duration::from_mins(5);
 const MAX_USER_ACTION_DELAY: Duration = Duration::from_secs(15);
 const MAX_OUTAGE_DELAY: Duration = Duration::from_secs(15);
 /// Number of consecutive failures that are tolerated before they are reported. The retries span a few seconds.
-pub const MAX_UNREPORTED_FAILURES: u32 = 3;
+pub(crate) const MAX_UNREPORTED_FAILURES: u32 = 3;
 
 /// The backoff state of each object, by UID. Clones share state.
 #[derive(Clone, Default)]
-pub struct Backoffs {
+pub(crate) struct Backoffs {
     pub(crate) by_uid: UidMap<BackoffState>,
 }
 
@@ -35,17 +34,17 @@ pub(crate) struct BackoffState {
 
 impl Backoffs {
     /// Records that the object is waiting for another one or was rejected, and returns the requeue delay.
-    pub fn next_delay(&self, uid: &str) -> Duration {
+    pub(crate) fn next_delay(&self, uid: &str) -> Duration {
         self.advance(MAX_DELAY, uid, false)
     }
 
     /// Like `next_delay`, with a lower limit, for an object that waits for a user's fix.
-    pub fn next_user_action_delay(&self, uid: &str) -> Duration {
+    pub(crate) fn next_user_action_delay(&self, uid: &str) -> Duration {
         self.advance(MAX_USER_ACTION_DELAY, uid, false)
     }
 
     /// Records that a reconcile failed with `error`, and returns the requeue delay.
-    pub fn next_error_delay(&self, error: &Error, uid: &str) -> Duration {
+    pub(crate) fn next_error_delay(&self, error: &Error, uid: &str) -> Duration {
         let max_delay = if error.is_outage() { MAX_OUTAGE_DELAY } else { MAX_DELAY };
         self.advance(max_delay, uid, true)
     }
@@ -63,17 +62,17 @@ impl Backoffs {
     }
 
     /// Returns how many consecutive reconciles of the object failed or had to wait.
-    pub fn retry_count(&self, uid: &str) -> u32 {
+    pub(crate) fn retry_count(&self, uid: &str) -> u32 {
         self.by_uid.get_with(uid, |failures| failures.count).unwrap_or(0)
     }
 
     /// Whether the last reconcile failed with an error, and the retry count is above `MAX_UNREPORTED_FAILURES`.
-    pub fn is_failing(&self, uid: &str) -> bool {
+    pub(crate) fn is_failing(&self, uid: &str) -> bool {
         let is_failing = |failures: &BackoffState| failures.was_error && failures.count > MAX_UNREPORTED_FAILURES;
         self.by_uid.get_with(uid, is_failing).unwrap_or(false)
     }
 
-    pub fn reset(&self, uid: &str) {
+    pub(crate) fn reset(&self, uid: &str) {
         self.by_uid.forget(uid);
     }
 }

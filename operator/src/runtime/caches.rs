@@ -1,12 +1,12 @@
 //! In-memory state about watched objects; lost on restart.
 
-pub mod applied;
+pub(crate) mod applied;
 pub(crate) mod ca_copies;
-pub mod config_set_summary;
+pub(crate) mod config_set_summary;
 pub(crate) mod projections;
-pub mod reconciles;
-pub mod request_summary;
-pub mod revisions;
-pub mod settled;
-pub mod stores;
-pub mod unreachable;
+pub(crate) mod reconciles;
+pub(crate) mod request_summary;
+pub(crate) mod revisions;
+pub(crate) mod settled;
+pub(crate) mod stores;
+pub(crate) mod unreachable;

@@ -1,7 +1,6 @@
 //! Builds the status conditions of all controllers: turns a `Cause` into conditions, and merges them into a status. As
 //! the Kubernetes API conventions require, `lastTransitionTime` changes only when a condition's `status` does.
 
-pub use crate::compat::in_runtime_conditions::*;
 use crate::reason::{Cause, Reason};
 use confman_api::setting_name::to_shown;
 use confman_crds::{DELIVERED, StatusSummary};
@@ -112,7 +111,7 @@ pub(crate) fn format_list(names: impl IntoIterator<Item = String>) -> String {
     }
 }
 
-pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
+pub(crate) fn is_true(conditions: &[Condition], type_: &str) -> bool {
     find(conditions, type_, "True").is_some()
 }
 

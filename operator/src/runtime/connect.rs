@@ -10,7 +10,6 @@ use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::runtime::reflector::ObjectRef;
 
 use super::context::Context;
-pub use crate::compat::in_runtime_connect::*;
 use crate::error::{Error, NodeClientError, is_outage, with_causes};
 use crate::names::{ClusterNames, cluster_version, has_recorded_id};
 use crate::reason::{Cause, Reason};
@@ -38,7 +37,7 @@ pub(crate) async fn to_cluster(context: &Context, names: &ClusterNames) -> Resul
         let message = format!("ConfmanCluster {name} is not bootstrapped yet");
         return Ok(Err(Reason::ClusterNotReady.with(message)));
     };
-    Ok(match context.node_clients().get(&cluster).await {
+    Ok(match context.node_clients.get(&cluster).await {
         Ok(client) => Ok(ClusterClient {
             client,
             cluster_id,
@@ -53,7 +52,7 @@ pub(crate) async fn to_cluster(context: &Context, names: &ClusterNames) -> Resul
 /// Returns the cached cluster if it is bootstrapped. Otherwise reads it live, so that a stale cache cannot cause a
 /// false "missing" or "not ready".
 async fn find_cluster(context: &Context, namespace: &str, name: &str) -> Result<Option<Arc<ConfmanCluster>>, Error> {
-    let cached = context.stores().clusters.get(&ObjectRef::new(name).within(namespace));
+    let cached = context.stores.clusters.get(&ObjectRef::new(name).within(namespace));
     if let Some(cached) = cached.filter(|cluster| has_recorded_id(cluster)) {
         return Ok(Some(cached));
     }
@@ -137,7 +136,7 @@ async fn find_config_namespace(
     name: &str,
     context: &Context,
 ) -> Result<Option<Arc<ConfigNamespace>>, Error> {
-    let cached = context.stores().namespaces.get(&ObjectRef::new(name).within(namespace));
+    let cached = context.stores.namespaces.get(&ObjectRef::new(name).within(namespace));
     if let Some(cached) = cached.filter(|cached| declared_revision(cached).is_some()) {
         return Ok(Some(cached));
     }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, PublishRequest};
-pub use confman_translate::cluster_roles::{
+pub(crate) use confman_translate::cluster_roles::{
     CLUSTER_HOST_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE,
 };
 use confman_translate::text::truncate;
@@ -38,7 +38,6 @@ use super::request_queue::FairQueue;
 use super::service_accounts::TokenIssuerCache;
 use super::tenure::Tenure;
 use super::watches::Changes;
-pub use crate::compat::in_runtime_context::*;
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, FIELD_MANAGER};
 use crate::node_client::clients::NodeClients;
@@ -54,10 +53,8 @@ const API_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_NOTE_BYTES: usize = 1000;
 
 /// The clients, caches and metrics that all controllers share. Cheap to clone.
-///
-/// The `#[doc(hidden)]` fields keep their names for compatibility with earlier releases; use their accessor methods.
 #[derive(Clone)]
-pub struct Context {
+pub(crate) struct Context {
     /// Kubernetes client for requests other than watches. It has timeouts, and retries only throttled requests.
     pub client: Client,
     /// The Kubernetes namespace that the operator runs in.
@@ -66,31 +63,31 @@ pub struct Context {
     pub watched: Option<String>,
     /// Node image for new clusters that omit `spec.image`.
     pub node_image: String,
-    #[doc(hidden)]
-    pub known: Stores,
-    #[doc(hidden)]
-    pub couriers: NodeClients,
+    /// Informer caches of the watched objects.
+    pub(crate) stores: Stores,
+    /// The operator's client for the nodes of each cluster.
+    pub(crate) node_clients: NodeClients,
     pub admission: AdmissionClient,
     pub backoffs: Backoffs,
-    #[doc(hidden)]
-    pub looks: ReconcileLog,
-    #[doc(hidden)]
-    pub answers: ResultCache,
-    #[doc(hidden)]
-    pub news: DeclarationCache,
-    #[doc(hidden)]
-    pub settled: SyncedRequests,
-    #[doc(hidden)]
-    pub turns: FairQueue,
+    /// The latest reconcile of each object, for the debug page.
+    pub(crate) reconcile_log: ReconcileLog,
+    /// Recent results of node commands, cached so that a reconcile does not resend them.
+    pub(crate) result_cache: ResultCache,
+    /// The last observed cluster, revision and freeze state of each `ConfigNamespace`.
+    pub(crate) declaration_cache: DeclarationCache,
+    /// Requests whose status is up to date.
+    pub(crate) synced_requests: SyncedRequests,
+    /// The fair queue that paces request reconciles.
+    pub(crate) request_queue: FairQueue,
     pub applied: AppliedCache,
-    #[doc(hidden)]
-    pub silences: UnreachableNodes,
+    /// How long each node has been unreachable.
+    pub(crate) unreachable_nodes: UnreachableNodes,
     pub token_issuers: TokenIssuerCache,
     /// Whether admission is enforced, which is required before any request or review is relayed.
     pub guards: AdmissionGuards,
     pub metrics: Metrics,
-    #[doc(hidden)]
-    pub counts: RateLimiter,
+    /// Rate limit for status updates in which only counters have changed.
+    pub(crate) count_update_limiter: RateLimiter,
     /// Prometheus client of each cluster, for rollout checks.
     pub(crate) prometheus: prometheus::Clients,
     pub(crate) ca_copies: CaCopies,
@@ -113,7 +110,7 @@ pub struct Context {
 }
 
 /// Builds the client for requests other than watches, with timeouts and no retries, so failures reach the controllers.
-pub fn request_client(config: &Config) -> kube::Result<Client> {
+pub(crate) fn request_client(config: &Config) -> kube::Result<Client> {
     let mut config = config.clone();
     config.default_retry = false;
     config.connect_timeout = Some(API_TIMEOUT / 2);
@@ -124,7 +121,7 @@ pub fn request_client(config: &Config) -> kube::Result<Client> {
 }
 
 impl Context {
-    pub fn new(client: Client, args: &RunArgs) -> anyhow::Result<Self> {
+    pub(crate) fn new(client: Client, args: &RunArgs) -> anyhow::Result<Self> {
         let guards = AdmissionGuards::from_options(args.unguarded, &args.namespace)?;
         let reporter = Reporter {
             controller: FIELD_MANAGER.to_owned(),
@@ -134,7 +131,7 @@ impl Context {
         Ok(Self {
             recorder: Recorder::new(client.clone(), reporter),
             event_limiter: RateLimiter::default(),
-            counts: RateLimiter::default(),
+            count_update_limiter: RateLimiter::default(),
             prometheus: prometheus::Clients::default(),
             ca_copies: CaCopies::default(),
             projections: ProjectionCache::default(),
@@ -147,78 +144,29 @@ impl Context {
             redescribed_namespaces: UidMap::default(),
             new_namespaces: UidMap::default(),
             assigns_pod_ids: Arc::default(),
-            known: Stores::default(),
-            couriers: NodeClients::new(client.clone(), args.nodes.clone()),
+            stores: Stores::default(),
+            node_clients: NodeClients::new(client.clone(), args.nodes.clone()),
             admission: AdmissionClient::new(client.clone()),
             client,
             namespace: args.namespace.clone(),
             watched: args.watch_namespace.clone(),
             node_image: DEFAULT_NODE_IMAGE.to_owned(),
             backoffs: Backoffs::default(),
-            looks: ReconcileLog::default(),
-            answers: ResultCache::default(),
-            news: DeclarationCache::default(),
-            settled: SyncedRequests::default(),
-            turns: FairQueue::default(),
+            reconcile_log: ReconcileLog::default(),
+            result_cache: ResultCache::default(),
+            declaration_cache: DeclarationCache::default(),
+            synced_requests: SyncedRequests::default(),
+            request_queue: FairQueue::default(),
             applied: AppliedCache::default(),
-            silences: UnreachableNodes::default(),
+            unreachable_nodes: UnreachableNodes::default(),
             token_issuers: TokenIssuerCache::default(),
             guards,
             metrics: Metrics::default(),
         })
     }
 
-    /// Informer caches of the watched objects.
-    pub(crate) fn stores(&self) -> &Stores {
-        &self.known
-    }
-
-    /// The operator's client for the nodes of each cluster.
-    pub(crate) fn node_clients(&self) -> &NodeClients {
-        &self.couriers
-    }
-
-    /// The latest reconcile of each object, for the debug page.
-    pub(crate) fn reconcile_log(&self) -> &ReconcileLog {
-        &self.looks
-    }
-
-    /// Recent results of node commands, cached so that a reconcile does not resend them.
-    pub(crate) fn result_cache(&self) -> &ResultCache {
-        &self.answers
-    }
-
-    /// The last observed cluster, revision and freeze state of each `ConfigNamespace`.
-    pub(crate) fn declaration_cache(&self) -> &DeclarationCache {
-        &self.news
-    }
-
-    /// Requests whose status is up to date.
-    pub(crate) fn synced_requests(&self) -> &SyncedRequests {
-        &self.settled
-    }
-
-    /// The fair queue that paces request reconciles.
-    pub(crate) fn request_queue(&self) -> &FairQueue {
-        &self.turns
-    }
-
-    /// How long each node has been unreachable.
-    pub(crate) fn unreachable_nodes(&self) -> &UnreachableNodes {
-        &self.silences
-    }
-
-    /// Rate limit for status updates in which only counters have changed.
-    pub(crate) fn count_update_limiter(&self) -> &RateLimiter {
-        &self.counts
-    }
-
-    pub(crate) fn set_stores(&mut self, stores: Stores) {
-        self.known = stores;
-    }
-
     /// Whether the platform assigns the UIDs and GIDs of pods and rejects others, as `OpenShift` does. Queried once.
-    pub async fn platform_assigns_pod_ids(&self) -> Result<bool, Error> {
+    pub(crate) async fn platform_assigns_pod_ids(&self) -> Result<bool, Error> {
         let detect = async || {
             let found = self.client.list_api_groups().await?;
             Ok(found.groups.iter().any(|group| group.name == OPENSHIFT_SECURITY_GROUP))
@@ -231,13 +179,13 @@ impl Context {
     fn uid_caches(&self) -> [&dyn Forget; 13] {
         [
             &self.backoffs.by_uid,
-            &self.reconcile_log().by_uid,
-            &self.result_cache().by_uid,
-            &self.declaration_cache().by_uid,
-            &self.synced_requests().by_uid,
+            &self.reconcile_log.by_uid,
+            &self.result_cache.by_uid,
+            &self.declaration_cache.by_uid,
+            &self.synced_requests.by_uid,
             &self.applied.by_uid,
-            &self.unreachable_nodes().since,
-            &self.node_clients().by_uid,
+            &self.unreachable_nodes.since,
+            &self.node_clients.by_uid,
             &self.prometheus.by_cluster,
             &self.projections.active,
             &self.projections.synced,
@@ -248,34 +196,34 @@ impl Context {
 
     /// Whether `cluster` is down, in which case its objects are reconciled when it is back, and need no retry.
     pub(crate) fn waits_for(&self, cluster: &ClusterNames) -> bool {
-        self.outages.wait_if_down(cluster, self.stores())
+        self.outages.wait_if_down(cluster, &self.stores)
     }
 
     /// Evicts an object from all caches, once it is deleted or can no longer change.
-    pub fn forget(&self, uid: &str) {
+    pub(crate) fn forget(&self, uid: &str) {
         self.uid_caches().into_iter().for_each(|cache| cache.forget(uid));
     }
 
     /// Runs `work` as one reconcile of `object`, and records its duration and result in the metrics and the debug page.
-    pub async fn record_reconcile<K: Resource<DynamicType = ()>, T>(
+    pub(crate) async fn record_reconcile<K: Resource<DynamicType = ()>, T>(
         &self,
         kind: ControllerKind,
         object: &K,
         work: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
         let started = Instant::now();
-        self.reconcile_log().begin(kind, object);
+        self.reconcile_log.begin(kind, object);
         let result = self.tenure.run(Box::pin(work)).await;
         self.metrics.record_reconcile(kind, result.is_ok(), started.elapsed());
-        self.reconcile_log()
+        self.reconcile_log
             .end(&object.uid().unwrap_or_default(), result.as_ref().err());
         result
     }
 
     /// Evicts all deleted objects from the caches. This also catches an object that was recreated under the same name,
     /// whose old UID no controller reports as missing.
-    pub fn evict_deleted_objects(&self) {
-        let stores = self.stores();
+    pub(crate) fn evict_deleted_objects(&self) {
+        let stores = &self.stores;
         let mut live_uids = HashSet::new();
         live_uids.extend(stores.clusters.state().iter().filter_map(|object| object.uid()));
         live_uids.extend(stores.namespaces.state().iter().filter_map(|object| object.uid()));
@@ -285,18 +233,21 @@ impl Context {
     }
 
     /// Evicts an object from the caches if `error` says that it was deleted before its reconcile.
-    pub fn evict_if_not_found<E: std::error::Error + 'static>(&self, error: &ControllerError<E, watcher::Error>) {
+    pub(crate) fn evict_if_not_found<E: std::error::Error + 'static>(
+        &self,
+        error: &ControllerError<E, watcher::Error>,
+    ) {
         if let ControllerError::ObjectNotFound(deleted) = error {
             self.forget(deleted.extra.uid.as_deref().unwrap_or_default());
             // The queue is keyed by name, which an object of another kind may share.
             if deleted.dyntype.kind == PublishRequest::kind(&()) {
                 let namespace = deleted.namespace.as_deref().unwrap_or_default();
-                self.request_queue().forget(namespace, &deleted.name);
+                self.request_queue.forget(namespace, &deleted.name);
             }
         }
     }
 
-    pub fn watched_api<K>(&self, client: &Client) -> Api<K>
+    pub(crate) fn watched_api<K>(&self, client: &Client) -> Api<K>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
     {
@@ -315,7 +266,7 @@ impl Context {
 
     /// Publishes an Event on `object`, best effort: Events only repeat the status, so failures are just logged and
     /// Events over the rate limit are dropped.
-    pub async fn publish_event<K: Resource<DynamicType = ()>>(&self, object: &K, spec: EventSpec) {
+    pub(crate) async fn publish_event<K: Resource<DynamicType = ()>>(&self, object: &K, spec: EventSpec) {
         if !self.event_limiter.try_acquire(Instant::now()) {
             self.metrics.record_dropped_event();
             return;
@@ -342,7 +293,7 @@ impl Context {
     }
 
     /// Publishes a warning Event once `object` has failed repeatedly, because its owner cannot read the operator's log.
-    pub async fn publish_failure_event<K: Resource<DynamicType = ()>>(&self, object: &K, error: &Error) {
+    pub(crate) async fn publish_failure_event<K: Resource<DynamicType = ()>>(&self, object: &K, error: &Error) {
         if self
             .backoffs
             .retry_count(object.meta().uid.as_deref().unwrap_or_default())
@@ -357,12 +308,12 @@ impl Context {
 }
 
 /// Returns a condition message saying that the operator lacks `role` in `namespace`, with the command to grant it.
-pub fn missing_rbac_message(namespace: &str, operator_namespace: &str, role: &str) -> String {
+pub(crate) fn missing_rbac_message(namespace: &str, operator_namespace: &str, role: &str) -> String {
     let command = role_binding_command(namespace, operator_namespace, role);
     format!("the operator has no RBAC permissions in this Kubernetes namespace. Grant them: {command}")
 }
 
-pub fn role_binding_command(namespace: &str, operator_namespace: &str, role: &str) -> String {
+pub(crate) fn role_binding_command(namespace: &str, operator_namespace: &str, role: &str) -> String {
     format!(
         "kubectl -n {namespace} create rolebinding {role} --clusterrole={role} \
          --serviceaccount={operator_namespace}:confman-operator"
@@ -370,7 +321,7 @@ pub fn role_binding_command(namespace: &str, operator_namespace: &str, role: &st
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EventSpec {
+pub(crate) struct EventSpec {
     pub is_warning: bool,
     pub reason: String,
     /// The Event's `action` field, which says who did what. Deduplication ignores the note, so this keeps Events with
@@ -397,7 +348,7 @@ impl EventSpec {
     }
 }
 
-pub type SharedContext = Arc<Context>;
+pub(crate) type SharedContext = Arc<Context>;
 
 #[cfg(test)]
 pub(crate) mod tests {

@@ -79,7 +79,7 @@ impl ObjectReport {
 
 /// Builds the `GET /debug` route. It serves only loopback callers, such as a port-forward, to hide object names from
 /// other pods.
-pub fn router(context: &Context) -> Router {
+pub(crate) fn router(context: &Context) -> Router {
     let context = context.clone();
     let handler = async move |ConnectInfo(caller): ConnectInfo<SocketAddr>| {
         if caller.ip().is_loopback() {
@@ -94,7 +94,7 @@ pub fn router(context: &Context) -> Router {
 fn build_page(context: &Context) -> DebugPage {
     let failures = |uid: &str| context.backoffs.by_uid.get_with(uid, |it| *it).unwrap_or_default();
     let states: Vec<_> = context
-        .reconcile_log()
+        .reconcile_log
         .by_uid
         .with_entries(|all| all.iter().map(|(uid, state)| (uid.clone(), state.clone())).collect());
     let mut objects: Vec<_> = states
@@ -112,7 +112,7 @@ fn build_page(context: &Context) -> DebugPage {
         leads,
         // A standby replica does not check admission enforcement.
         not_guarded: context.guards.violation().filter(|_| leads),
-        requests_waiting: context.request_queue().queued_count(),
+        requests_waiting: context.request_queue.queued_count(),
         more,
         objects,
     }
@@ -158,7 +158,7 @@ mod tests {
                 name: "demo-ca".to_owned(),
                 detail: SENSITIVE.to_owned(),
             },
-            Error::Courier(NodeClientError::Missing("demo-courier".to_owned())),
+            Error::NodeClient(NodeClientError::Missing("demo-courier".to_owned())),
         ];
         let (context, _api_server) = context_with_unresponsive_api();
         let count = failures.len();
@@ -189,7 +189,7 @@ mod tests {
         }
         context.backoffs.next_delay("bad");
         context.backoffs.next_delay("bad");
-        context.reconcile_log().begin(ControllerKind::PublishRequest, &busy);
+        context.reconcile_log.begin(ControllerKind::PublishRequest, &busy);
         let evict = async {
             context.forget("gone");
             Ok(())

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
-pub use crate::compat::in_runtime_guards::*;
 use anyhow::Context as _;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
@@ -33,7 +32,7 @@ pub(crate) const WEBHOOK_CONFIGURATION: &str = "confman-admission";
 pub(crate) const WORKLOAD_WEBHOOK_CONFIGURATION: &str = "confman-workloads";
 
 /// Condition reason: nothing is relayed, because an admission policy, the webhook or a CRD is missing or altered.
-pub const NOT_ENFORCED: &str = "AdmissionNotEnforced";
+pub(crate) const NOT_ENFORCED: &str = "AdmissionNotEnforced";
 
 /// An admission policy, binding, webhook configuration or CRD that must exist unaltered.
 #[derive(Debug)]
@@ -78,7 +77,7 @@ impl AdmissionGuards {
     }
 
     /// Returns guards that check nothing, so that only the nodes' stamp verification protects against forgery.
-    pub fn disabled() -> Self {
+    pub(crate) fn disabled() -> Self {
         Self {
             expected: Arc::new([]),
             violations: Arc::default(),
@@ -96,12 +95,12 @@ impl AdmissionGuards {
 
     /// Returns whether admission is enforced for the Kubernetes namespace `namespace`; the error describes the
     /// violation. `None` if the checks are disabled.
-    pub fn enforcement_in(&self, namespace: &str) -> Option<Result<(), String>> {
+    pub(crate) fn enforcement_in(&self, namespace: &str) -> Option<Result<(), String>> {
         (!self.expected.is_empty()).then(|| self.violation_in(namespace).map_or(Ok(()), Err))
     }
 
     /// Returns why nothing from the Kubernetes namespace `namespace` may be relayed or signed, or `None` if it may.
-    pub fn violation_in(&self, namespace: &str) -> Option<String> {
+    pub(crate) fn violation_in(&self, namespace: &str) -> Option<String> {
         self.violation().or_else(|| {
             self.excluded_namespaces.read().contains(namespace).then(|| {
                 format!(

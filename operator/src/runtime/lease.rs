@@ -17,7 +17,7 @@ use super::context::request_client;
 use super::signal::sleep_unless_stopped;
 use super::tenure::Tenure;
 
-pub const NAME: &str = "confman-operator";
+pub(crate) const NAME: &str = "confman-operator";
 const LEASE_DURATION_SECONDS: i32 = 15;
 const LEASE_DURATION: Duration = Duration::from_secs(15);
 /// The holder pauses after failing to renew for this long. Standbys of released versions take over after 15 s whatever the
@@ -32,7 +32,7 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_WRITE_ATTEMPTS: u32 = 3;
 
 #[derive(Clone)]
-pub struct LeaseLock {
+pub(crate) struct LeaseLock {
     api: Api<Lease>,
     identity: String,
 }
@@ -63,7 +63,7 @@ enum Claim {
 impl LeaseLock {
     /// Creates a lock on the operator's Lease in `namespace`. `client` must not retry automatically, because retries
     /// would hide a lost lease.
-    pub fn new(client: Client, namespace: &str, identity: &str) -> Self {
+    pub(crate) fn new(client: Client, namespace: &str, identity: &str) -> Self {
         Self {
             api: Api::namespaced(client, namespace),
             identity: identity.to_owned(),
@@ -71,7 +71,7 @@ impl LeaseLock {
     }
 
     /// Waits until this replica holds the lease. Returns false if `stop` is cancelled first.
-    pub async fn acquire(&self, stop: &CancellationToken) -> bool {
+    pub(crate) async fn acquire(&self, stop: &CancellationToken) -> bool {
         let mut claim = Claim::Acquire(None);
         loop {
             match self.try_acquire_or_renew(&mut claim).await {
@@ -85,15 +85,6 @@ impl LeaseLock {
             if !sleep_unless_stopped(RETRY_INTERVAL, stop).await {
                 return false;
             }
-        }
-    }
-
-    /// Renews the lease until `stop` is cancelled. Returns early on losing it, before another replica can acquire it.
-    pub async fn hold(&self, stop: &CancellationToken) {
-        let (tenure, deadline) = Tenure::until(Instant::now() + RENEW_DEADLINE);
-        tokio::select! {
-            () = Box::pin(self.keep_renewing(&deadline, stop)) => {}
-            () = tenure.wait_until_overdue() => {}
         }
     }
 
@@ -142,7 +133,7 @@ impl LeaseLock {
     }
 
     /// Releases the lease so that another replica can take over immediately.
-    pub async fn release(&self) {
+    pub(crate) async fn release(&self) {
         let released = tokio::time::timeout(RELEASE_TIMEOUT, async {
             let mut lease = self.api.get(NAME).await?;
             if holder(&lease) != Some(self.identity.as_str()) {
@@ -272,9 +263,11 @@ mod tests {
                 tokio::time::sleep(Duration::from_millis(2)).await;
             }
         };
+        let (tenure, deadline) = Tenure::until(Instant::now() + RENEW_DEADLINE);
         let has_given_up = tokio::select! {
             biased;
-            () = Box::pin(lock.hold(&stop)) => true,
+            () = Box::pin(lock.keep_renewing(&deadline, &stop)) => true,
+            () = tenure.wait_until_overdue() => true,
             () = almost_expired => false,
         };
         assert!(has_given_up);

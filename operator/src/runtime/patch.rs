@@ -7,7 +7,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-pub use crate::compat::in_runtime_patch::*;
 use crate::error::Error;
 use crate::names::FIELD_MANAGER;
 

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-pub use crate::compat::in_runtime_rate_limit::*;
 use parking_lot::Mutex;
 
 const BURST: u32 = 100;
@@ -13,13 +12,13 @@ const REFILL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A token bucket of `BURST` tokens. Clones share the bucket.
 #[derive(Clone, Default)]
-pub struct RateLimiter {
+pub(crate) struct RateLimiter {
     /// When the bucket will be full again; `None` until first use.
     full_at: Arc<Mutex<Option<Instant>>>,
 }
 
 impl RateLimiter {
-    pub fn try_acquire(&self, now: Instant) -> bool {
+    pub(crate) fn try_acquire(&self, now: Instant) -> bool {
         let mut full_at = self.full_at.lock();
         let next = full_at.unwrap_or(now).max(now) + REFILL_INTERVAL;
         let is_available = next <= now + REFILL_INTERVAL * BURST;

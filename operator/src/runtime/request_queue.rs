@@ -18,7 +18,6 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 use super::caches::request_summary::RequestSummary;
-pub use crate::compat::in_runtime_request_queue::*;
 
 /// Time between dispatches. Each reconcile costs a status write, plus a read if the object is large or has reviews.
 const DISPATCH_INTERVAL: Duration = Duration::from_millis(20);
@@ -44,7 +43,7 @@ type Lane = (NamespacedName, RequestStage);
 
 /// Decides when each publish request may be reconciled. Clones share the queue.
 #[derive(Clone, Default)]
-pub struct FairQueue {
+pub(crate) struct FairQueue {
     state: Arc<Mutex<QueueState>>,
     enqueued: Arc<Notify>,
 }
@@ -66,7 +65,7 @@ struct QueueState {
 
 impl FairQueue {
     /// Whether `request` has been dispatched and may be reconciled now. If not, enqueues it for a later trigger.
-    pub fn admit_or_enqueue(&self, request: &RequestSummary) -> bool {
+    pub(crate) fn admit_or_enqueue(&self, request: &RequestSummary) -> bool {
         let namespace = request.namespace().unwrap_or_default();
         let name = (namespace.clone(), request.name_any());
         let mut state = self.state.lock();
@@ -89,17 +88,21 @@ impl FairQueue {
     }
 
     /// Frees the dispatch slot of a request that no longer needs a reconcile.
-    pub fn forget(&self, namespace: &str, name: &str) {
+    pub(crate) fn forget(&self, namespace: &str, name: &str) {
         let name = (namespace.to_owned(), name.to_owned());
         self.state.lock().dispatched.remove(&name);
     }
 
-    pub fn queued_count(&self) -> usize {
+    pub(crate) fn queued_count(&self) -> usize {
         self.state.lock().queued.len()
     }
 
     /// Sends one queued request to `trigger` per `DISPATCH_INTERVAL`, until `stop` is cancelled.
-    pub async fn run_dispatcher(&self, trigger: UnboundedSender<ObjectRef<RequestSummary>>, stop: CancellationToken) {
+    pub(crate) async fn run_dispatcher(
+        &self,
+        trigger: UnboundedSender<ObjectRef<RequestSummary>>,
+        stop: CancellationToken,
+    ) {
         let mut ticker = tokio::time::interval(DISPATCH_INTERVAL);
         // A late tick must neither shift the schedule nor cause a catch-up burst.
         ticker.set_missed_tick_behavior(MissedTickBehavior::Skip);

@@ -8,7 +8,6 @@ use kube::Client;
 use serde::Deserialize;
 use tokio::sync::Mutex;
 
-pub use crate::compat::in_runtime_service_accounts::*;
 use crate::error::with_causes;
 
 /// How long the discovered issuer is cached. Short, because EKS rotates its keys weekly and tokens signed by a new key
@@ -17,7 +16,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 
 /// An OIDC issuer of `ServiceAccount` tokens, with its public keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TokenIssuer {
+pub(crate) struct TokenIssuer {
     /// The `iss` claim of the tokens.
     pub issuer: String,
     pub jwks: String,
@@ -33,7 +32,7 @@ impl TokenIssuer {
 
 /// Caches the issuer that the API server last reported. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct TokenIssuerCache {
+pub(crate) struct TokenIssuerCache {
     state: Arc<Mutex<CacheState>>,
 }
 
@@ -47,7 +46,7 @@ struct CacheState {
 impl TokenIssuerCache {
     /// Returns the issuer, refreshing it when stale. Returns `None` rather than an error if discovery has never
     /// succeeded, so that a cluster can still be reconciled.
-    pub async fn get(&self, client: &Client) -> Option<TokenIssuer> {
+    pub(crate) async fn get(&self, client: &Client) -> Option<TokenIssuer> {
         let mut state = self.state.lock().await;
         if state.fetched_at.is_some_and(|at| at.elapsed() < REFRESH_INTERVAL) {
             return state.issuer.clone();

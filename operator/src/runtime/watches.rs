@@ -8,7 +8,6 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use crate::compat::in_runtime_watches::*;
 use futures::channel::mpsc::{self, UnboundedReceiver, UnboundedSender};
 use futures::{Stream, StreamExt as _, TryStreamExt as _, future, stream};
 use kube::runtime::Controller;
@@ -32,7 +31,7 @@ const READ_MARGIN: Duration = Duration::from_secs(10);
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// Builds the client for watches and their initial lists.
-pub fn build_client(config: &Config) -> kube::Result<Client> {
+pub(crate) fn build_client(config: &Config) -> kube::Result<Client> {
     build_client_for(config, WATCH_TIMEOUT_SECONDS)
 }
 
@@ -44,7 +43,7 @@ pub(crate) fn build_client_for(config: &Config, watch_seconds: u32) -> kube::Res
     Client::try_from(config).map(pages::bounded)
 }
 
-pub fn config() -> watcher::Config {
+pub(crate) fn config() -> watcher::Config {
     watcher::Config::default().timeout(WATCH_TIMEOUT_SECONDS)
 }
 
@@ -152,7 +151,7 @@ where
 }
 
 /// A constant watch backoff. The default in kube grows to 30 s, and pauses all watches of a controller.
-pub struct ConstantBackoff;
+pub(crate) struct ConstantBackoff;
 
 impl Iterator for ConstantBackoff {
     type Item = Duration;

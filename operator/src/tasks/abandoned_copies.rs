@@ -67,7 +67,7 @@ impl AbandonedCopies {
     }
 
     fn note_ended_projections(&mut self, context: &Context) {
-        let owners = &context.stores().namespaces;
+        let owners = &context.stores.namespaces;
         for owner in owners.state_filter(may_have_copies) {
             context.projections.note_originals(&owner);
         }

@@ -130,7 +130,7 @@ async fn reopen_if_outdated(
         match request_list::read_view(request, client).await? {
             Some(view) => archive::is_outdated(request, status, &view),
             // The cluster has lost the request, unless that has no `ConfigNamespace` to say where it belongs.
-            None => context.stores().namespace_of(request).is_some(),
+            None => context.stores.namespace_of(request).is_some(),
         }
     } else {
         // An older operator does not know the field, and so leaves it set.

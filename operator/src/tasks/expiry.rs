@@ -10,7 +10,6 @@ use kube::api::{DeleteParams, Preconditions};
 use kube::runtime::reflector::ObjectRef;
 
 use super::request_list;
-pub use crate::compat::in_tasks_expiry::*;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::runtime::caches::request_summary::RequestSummary;
@@ -24,20 +23,11 @@ const MIN_INTERVAL: Duration = Duration::from_secs(10);
 const MAX_LATENESS: Duration = Duration::from_hours(6);
 const RETRY_DELAY: Duration = Duration::from_mins(1);
 
-/// Deletes the requests of `cluster` that finished longer ago than its TTL. Keeps requests that can still be undone or
-/// that a deployment tool manages. Does nothing without a TTL.
-pub async fn delete_expired_requests(context: &Context, cluster: &ConfmanCluster) -> Result<(), Error> {
-    let Some(ttl) = ttl(cluster) else {
-        return Ok(());
-    };
-    delete_older_than(ttl, cluster, context).await.map(drop)
-}
-
 /// Deletes the expired requests of `cluster` whenever some are due. Never returns.
 pub(super) async fn keep_expiring(cluster: &ClusterNames, context: &Context) {
     let current = || {
         context
-            .stores()
+            .stores
             .clusters
             .get(&ObjectRef::new(&cluster.cluster).within(&cluster.namespace))
     };
@@ -96,10 +86,10 @@ fn ttl(cluster: &ConfmanCluster) -> Option<Duration> {
 
 /// After a restore, only the nodes can say whether a request without a `ConfigNamespace` is theirs.
 async fn is_of_cluster(request: &RequestSummary, cluster: &ConfmanCluster, context: &Context) -> Result<bool, Error> {
-    if let Some(found) = context.stores().cluster_of(request) {
+    if let Some(found) = context.stores.cluster_of(request) {
         return Ok(found == ClusterNames::for_cluster(cluster));
     }
-    let client = context.node_clients().get(cluster).await?;
+    let client = context.node_clients.get(cluster).await?;
     Ok(request_list::read_view(request, &client).await?.is_some())
 }
 

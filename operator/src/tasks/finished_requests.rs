@@ -20,7 +20,7 @@ pub(super) async fn run(context: &SharedContext) {
     let is_live = |cluster: &ConfmanCluster| has_recorded_id(cluster) && cluster.metadata.deletion_timestamp.is_none();
     let mut running = HashMap::new();
     loop {
-        let clusters = context.stores().clusters.state_filter(is_live);
+        let clusters = context.stores.clusters.state_filter(is_live);
         running.retain(|uid, _| clusters.iter().any(|cluster| cluster.uid() == *uid));
         for cluster in clusters {
             let start = || AbortOnDropHandle::new(tokio::spawn(look_after(Arc::clone(&cluster), Arc::clone(context))));

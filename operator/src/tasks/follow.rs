@@ -18,8 +18,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::cluster::WatchedCluster;
 use self::config_maps::{ConfigMapWatch, config_map_names, schema_name};
-pub use self::triggers::Triggers;
-pub use crate::compat::in_tasks_follow::*;
+pub(crate) use self::triggers::Triggers;
 use crate::names::ClusterNames;
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::context::SharedContext;
@@ -36,7 +35,7 @@ enum WatchSource {
 }
 
 /// Keeps one watch task running for each source that a `ConfigNamespace` refers to, until `stop` is cancelled.
-pub async fn run(client: Client, triggers: Triggers, context: SharedContext, stop: CancellationToken) {
+pub(crate) async fn run(client: Client, triggers: Triggers, context: SharedContext, stop: CancellationToken) {
     let mut running: BTreeMap<WatchSource, DropGuard> = BTreeMap::new();
     let schema_names = Arc::new(Mutex::new(BTreeSet::new()));
     let mut ticker = tokio::time::interval(SYNC_INTERVAL);
@@ -44,7 +43,7 @@ pub async fn run(client: Client, triggers: Triggers, context: SharedContext, sto
 
     while stop.run_until_cancelled(ticker.tick()).await.is_some() {
         // Dropping a source's guard cancels its task.
-        let desired = desired_sources(context.stores());
+        let desired = desired_sources(&context.stores);
         running.retain(|source, _| desired.contains(source));
         let is_watched = |namespace: &String| desired.contains(&WatchSource::ConfigMaps(namespace.clone()));
         context
@@ -53,7 +52,7 @@ pub async fn run(client: Client, triggers: Triggers, context: SharedContext, sto
             .lock()
             .retain(|namespace, _| is_watched(namespace));
 
-        let objects = context.stores().namespaces.state();
+        let objects = context.stores.namespaces.state();
         *schema_names.lock() = objects
             .iter()
             .filter_map(|it| schema_name(it).map(str::to_owned))

@@ -48,7 +48,7 @@ pub(super) fn of_cluster<'a>(
     });
 
     pages.try_flatten().try_filter_map(move |text| {
-        let parsed = parse(&text).filter(|(request, _)| context.stores().may_target(request, cluster));
+        let parsed = parse(&text).filter(|(request, _)| context.stores.may_target(request, cluster));
         future::ready(Ok(parsed))
     })
 }

@@ -31,9 +31,9 @@ use crate::telemetry::metrics::{ControllerKind, HeldLabels, ObjectHealth};
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
-pub async fn run(context: SharedContext, stop: CancellationToken) {
+pub(crate) async fn run(context: SharedContext, stop: CancellationToken) {
     // Until the caches have synced, every object would look deleted.
-    if stop.run_until_cancelled(context.stores().wait_until_ready()).await != Some(true) {
+    if stop.run_until_cancelled(context.stores.wait_until_ready()).await != Some(true) {
         return;
     }
     tokio::select! {
@@ -52,7 +52,7 @@ async fn keep_sweeping(context: &SharedContext, stop: &CancellationToken) {
         if context.guards.violation().is_some() {
             continue;
         }
-        for cluster in context.stores().clusters.state() {
+        for cluster in context.stores.clusters.state() {
             if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
                 continue;
             }
@@ -65,8 +65,8 @@ async fn keep_sweeping(context: &SharedContext, stop: &CancellationToken) {
 /// Updates the gauges for the request queue, object health, stamp keys and rollouts. Object health leaves out publish
 /// requests, whose state is a matter for their requesters.
 fn update_metrics(context: &Context) {
-    let (stores, metrics) = (context.stores(), &context.metrics);
-    metrics.set_queued_requests(context.request_queue().queued_count());
+    let (stores, metrics) = (&context.stores, &context.metrics);
+    metrics.set_queued_requests(context.request_queue.queued_count());
     let clusters = health_of_objects(context, &stores.clusters, |cluster| {
         Some(&cluster.status.as_ref()?.conditions)
     });
@@ -136,7 +136,7 @@ async fn sweep_cluster(
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
         tracing::warn!(cluster, error, "cannot {action}");
     };
-    let client = match context.node_clients().get(cluster).await {
+    let client = match context.node_clients.get(cluster).await {
         Ok(client) => client,
         Err(error) => return log_failure("connect to the nodes to look for deleted objects", error.into()),
     };
@@ -187,7 +187,7 @@ async fn withdraw_orphaned_requests(
     for request in open {
         let uid = request.id.to_string();
         let object = ObjectRef::new(&request.name).within(&request.kubernetes_namespace);
-        let cached = context.stores().requests.get(&object);
+        let cached = context.stores.requests.get(&object);
         let is_cached = cached.is_some_and(|cached| cached.uid().as_ref() == Some(&uid));
         if is_cached {
             continue;
@@ -254,7 +254,7 @@ async fn release_unless_found(
 ) -> Result<bool, Error> {
     let ReleaseNamespace { path, claim } = command;
     let object = ObjectRef::new(&claim.name).within(&claim.kubernetes_namespace);
-    let cached = context.stores().namespaces.get(&object);
+    let cached = context.stores.namespaces.get(&object);
     if cached.is_some_and(|object| is_owner(&object)) {
         return Ok(false);
     }

@@ -7,7 +7,6 @@ use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use crate::compat::in_telemetry_metrics::*;
 use parking_lot::Mutex;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue};
@@ -18,14 +17,14 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 use strum::VariantArray;
 
-pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+pub(crate) const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 const MAX_NAMED_SERIES: usize = 1000;
 const DURATION_BUCKETS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 60.0];
 
 /// The `kind` label: which controller or resource a sample is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue)]
-pub enum ControllerKind {
+pub(crate) enum ControllerKind {
     ConfmanCluster,
     ConfigNamespace,
     PublishRequest,
@@ -53,7 +52,7 @@ struct PhaseLabel {
 
 /// The `state` label of the `objects` gauge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue, VariantArray)]
-pub enum ObjectHealth {
+pub(crate) enum ObjectHealth {
     Ready,
     /// Work is in progress, or a review is pending.
     Pending,
@@ -140,7 +139,7 @@ impl MetricsRegistry {
         Self(Arc::new(registry))
     }
 
-    pub fn render(&self) -> String {
+    pub(crate) fn render(&self) -> String {
         let mut text = String::new();
         // Writing to a string does not fail.
         let _ = encode(&mut text, &self.0);
@@ -257,7 +256,7 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    pub fn record_reconcile(&self, kind: ControllerKind, succeeded: bool, duration: Duration) {
+    pub(crate) fn record_reconcile(&self, kind: ControllerKind, succeeded: bool, duration: Duration) {
         let result = if succeeded {
             ReconcileResult::Done
         } else {
@@ -270,15 +269,15 @@ impl Metrics {
     }
 
     /// Counts a Kubernetes Event that the rate limiter dropped.
-    pub fn record_dropped_event(&self) {
+    pub(crate) fn record_dropped_event(&self) {
         self.events_dropped.inc();
     }
 
-    pub fn set_queued_requests(&self, count: usize) {
+    pub(crate) fn set_queued_requests(&self, count: usize) {
         self.queued_requests.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
-    pub fn set_object_health(&self, kind: ControllerKind, states: &[ObjectHealth]) {
+    pub(crate) fn set_object_health(&self, kind: ControllerKind, states: &[ObjectHealth]) {
         for &state in ObjectHealth::VARIANTS {
             let count = states.iter().filter(|health| **health == state).count();
             let gauge = self.objects.get_or_create(&ObjectLabels { kind, state });
@@ -316,15 +315,15 @@ impl Metrics {
         self.failed_deploys.set(failed);
     }
 
-    pub fn set_leader(&self, is_leader: bool) {
+    pub(crate) fn set_leader(&self, is_leader: bool) {
         self.leader.set(i64::from(is_leader));
     }
 
-    pub fn is_leading(&self) -> bool {
+    pub(crate) fn is_leading(&self) -> bool {
         self.leader.get() == 1
     }
 
-    pub fn set_admission_intact(&self, is_intact: bool) {
+    pub(crate) fn set_admission_intact(&self, is_intact: bool) {
         self.admission_intact.set(i64::from(is_intact));
     }
 }

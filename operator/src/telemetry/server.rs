@@ -12,17 +12,21 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use super::metrics::{self, MetricsRegistry};
-pub use crate::compat::in_telemetry_server::*;
 
 /// Serves `/healthz`, `/readyz`, `/metrics` and `extra_routes` until `stop` is cancelled. Both probes succeed whether
 /// or not this replica is the leader.
-pub async fn serve(listener: TcpListener, metrics: MetricsRegistry, extra_routes: Router, stop: CancellationToken) {
+pub(crate) async fn serve(
+    listener: TcpListener,
+    metrics: MetricsRegistry,
+    extra_routes: Router,
+    stop: CancellationToken,
+) {
     serve_routes(listener, metrics, extra_routes, CancellationToken::new(), stop).await;
 }
 
 /// Serves the probes and metrics until `stop` is cancelled. Once `draining` is cancelled, `/readyz` fails while
 /// `/healthz` still succeeds.
-pub async fn serve_with_drain(
+pub(crate) async fn serve_with_drain(
     listener: TcpListener,
     metrics: MetricsRegistry,
     draining: CancellationToken,

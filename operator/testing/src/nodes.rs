@@ -93,7 +93,7 @@ impl LocalNodes {
     pub fn address_overrides(&self, namespace: &str, cluster: &str) -> AddressOverride {
         let node = |ordinal| NodeAddress {
             pod: format!("{cluster}-{ordinal}"),
-            courier_url: self.addresses(ordinal).internal_url(),
+            internal_url: self.addresses(ordinal).internal_url(),
             peer_address: self.addresses(ordinal).peer,
         };
         AddressOverride {

@@ -29,7 +29,7 @@ impl OperatorProcess {
         let nodes: Vec<_> = addresses
             .nodes
             .iter()
-            .map(|node| format!("{}|{}", node.courier_url, node.peer_address))
+            .map(|node| format!("{}|{}", node.internal_url, node.peer_address))
             .collect();
         let child = Command::new(env!("CARGO_BIN_EXE_confman-operator"))
             .args(["run", "--identity", "mortal"])

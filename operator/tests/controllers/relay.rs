@@ -27,14 +27,14 @@ struct RelayState {
 impl Relay {
     /// Redirects `node` through a new relay. It forwards `chunks` chunks, and the last one gets no response.
     pub(crate) async fn intercept(node: &mut NodeAddress, chunks: usize) -> Self {
-        let address = node.courier_url.trim_start_matches("https://");
+        let address = node.internal_url.trim_start_matches("https://");
         let state = Arc::new(RelayState {
             node: address.parse().expect("an address"),
             chunks_left: AtomicUsize::new(chunks),
             hung: CancellationToken::new(),
         });
         let listener = TcpListener::bind((state.node.ip(), 0)).await.expect("a port is free");
-        node.courier_url = format!("https://{}", listener.local_addr().expect("it is bound"));
+        node.internal_url = format!("https://{}", listener.local_addr().expect("it is bound"));
         let shared = Arc::clone(&state);
         let serving = tokio::spawn(async move {
             let mut connections = JoinSet::new();

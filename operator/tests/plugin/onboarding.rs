@@ -101,8 +101,8 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let approved = run_suggestion_as_bob(&terminal, &applied.0);
     assert_shows(&approved, 0, &["published 5 keys", "/teams/shop is onboarded"]);
     assert_eq!(run(uses).0, "shop-live shop-live");
-    let terms = "kubectl --context admin get confignamespace shop -o jsonpath='{.spec.workflow}'";
-    assert_eq!(run(terms).0.trim(), r#"{"autoUndo":true,"defaultUndoWindow":"1h"}"#);
+    let options = "kubectl --context admin get confignamespace shop -o jsonpath='{.spec.workflow}'";
+    assert_eq!(run(options).0.trim(), r#"{"autoUndo":true,"defaultUndoWindow":"1h"}"#);
     let projected = json!(team.api::<ConfigMap>("admin").await.must_get("shop-live").await);
     let data = json!({"LEVEL": "info", "ZIP": "01234", "EMPTY": "", "app.yaml": "a: no\n"});
     assert_eq!(

@@ -3,7 +3,6 @@
 //! Admission merges or ignores what deployers change, the operator repairs what admission has missed, and the plugin
 //! submits what was ignored. All that they need to know is kept in the metadata of the `ConfigMap`.
 
-#[doc(hidden)]
 pub mod moving;
 #[cfg(test)]
 mod tests;
@@ -79,15 +78,6 @@ pub fn find_new_credentials(stored: &ConfigMap, deployed: &ConfigMap) -> Vec<Str
         }
     }
     keys
-}
-
-/// Names the copy of `config_map` that the pods of a deploy's new template get.
-pub fn deploy_copy_name(config_map: &str, id: &str) -> String {
-    CopyKind::Deploy.name(config_map, id)
-}
-
-pub fn is_deploy_copy(config_map: &str, name: &str) -> bool {
-    CopyKind::Deploy.is_copy(config_map, name)
 }
 
 /// Marks `map` as adopted by the `ConfigNamespace` `owner`. The first call takes its content for that of the deployer's

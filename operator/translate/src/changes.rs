@@ -14,7 +14,6 @@ use confman_formats::merge::diff_lines;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-pub use crate::compat::changes::*;
 use crate::text::{escape_unprintable, truncate};
 
 /// Size limit of the diff in a status, which must stay small.

@@ -5,7 +5,7 @@
 //! `build_request`. The plugin uses the same functions for `diff -f` and `render`.
 //!
 //! An *edit* is a write of a set that needs a request. Admission records it in `spec.edit`, with its author's stamp and
-//! the keys that it prunes (deletes). `terms` are the publishing options. A key's *stored* name is the spelling that
+//! the keys that it prunes (deletes). A key's *stored* name is the spelling that
 //! the nodes use, which may differ from the written one for a nested key. The operator *renews* an edit by having it
 //! stamped again with other deletions, as when a key moves to another set.
 
@@ -25,8 +25,7 @@ use confman_crds::{
 use serde_json::Value;
 
 use super::request::{check_total_size, convert_key_change, request_spec};
-use super::{FieldError, collect_or_combine_errors, has_large_number, terms};
-pub use crate::compat::config_set::*;
+use super::{FieldError, collect_or_combine_errors, has_large_number, publishing};
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum WriteEffect {
@@ -105,7 +104,7 @@ pub fn desired_values(spec: &ConfigSetSpec) -> Result<KeyValues, FieldError> {
 impl From<EditError> for FieldError {
     fn from(error: EditError) -> Self {
         match error {
-            EditError::PastSchedule(at) => terms::past_schedule_error(at),
+            EditError::PastSchedule(at) => publishing::past_schedule_error(at),
             EditError::TooManyKeys(keys) => {
                 let limit = RequestSpec::MAX_KEYS;
                 let detail = format!("{keys} keys are listed or pruned, the limit is {limit}; split the ConfigSet");
@@ -131,8 +130,8 @@ fn resubmit_annotation(set: &ConfigSet) -> Option<&str> {
         .map(String::as_str)
 }
 
-fn valid_terms(spec: &ConfigSetSpec) -> Option<PublishingOptions> {
-    terms::parse(&spec.terms()).ok()
+fn valid_options(spec: &ConfigSetSpec) -> Option<PublishingOptions> {
+    publishing::parse(&spec.options()).ok()
 }
 
 fn to_status(set: &ConfigSet) -> ReportedStatus<'_> {
@@ -153,7 +152,7 @@ fn to_stored_set(set: &ConfigSet) -> StoredConfigSet<'_> {
     StoredConfigSet {
         name: set.metadata.name.as_deref().unwrap_or_default(),
         values: desired_values(&set.spec).ok(),
-        terms: valid_terms(&set.spec),
+        options: valid_options(&set.spec),
         prune: set.spec.prune,
         resubmit: resubmit_annotation(set),
         last_edit: set.spec.edit.as_ref().map(|edit| StoredEdit {
@@ -162,15 +161,15 @@ fn to_stored_set(set: &ConfigSet) -> StoredConfigSet<'_> {
             contributors: &edit.contributors,
             replaced: &edit.replaced,
             deletes: &edit.deletes,
-            terms: terms::parse(&edit.terms()).ok(),
+            options: publishing::parse(&edit.options()).ok(),
         }),
         status: to_status(set),
     }
 }
 
-/// Returns the `publishAt` of `spec` if it has passed, so that an edit ignores it. `None` if the terms are invalid.
+/// Returns the `publishAt` of `spec` if it has passed, so that an edit ignores it. `None` if the options are invalid.
 pub fn past_schedule(spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
-    valid_terms(spec)?.past_schedule(now)
+    valid_options(spec)?.past_schedule(now)
 }
 
 /// Tells the author of a set without `prune` that the `keys` which it no longer lists stay live.
@@ -239,7 +238,7 @@ pub fn find_write_kind(
     let spec = &new.spec;
     let new = NewConfigSet {
         values: desired_values(spec)?,
-        terms: terms::parse(&spec.terms())?,
+        options: publishing::parse(&spec.options())?,
         prune: spec.prune,
         reason: spec.reason.as_deref(),
         on_behalf_of: &spec.on_behalf_of,
@@ -252,7 +251,7 @@ pub fn find_write_kind(
 /// Returns the spec of the request that writing `spec` over `stored` would create, even if that write is not a new
 /// edit.
 pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
-    let terms = valid_terms(spec).map(|terms| terms.without_past_schedule(now));
+    let options = valid_options(spec).map(|options| options.without_past_schedule(now));
     let (entries, published) = (
         sorted_entries(spec),
         stored.map(to_status).unwrap_or_default().published_keys,
@@ -260,7 +259,7 @@ pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, no
     let listed = entries.iter().map(|(_, entry)| entry.key.as_str());
     let edit = NewEdit {
         deletes: rules::keys_to_prune(spec.prune, published, listed),
-        terms: terms.unwrap_or_default(),
+        options: options.unwrap_or_default(),
         ..NewEdit::default()
     };
     build_request_spec(spec, edit)
@@ -283,7 +282,7 @@ pub fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequest
     PublishRequestSpec {
         reason: edit.reason,
         on_behalf_of: edit.contributors,
-        ..request.with_terms(terms::to_crd(edit.terms))
+        ..request.with_options(publishing::to_crd(edit.options))
     }
 }
 
@@ -313,7 +312,7 @@ pub fn stamped_edit(set: &ConfigSet) -> Option<NewEdit> {
         reason: edit.reason.clone(),
         contributors: edit.contributors.clone(),
         replaced: edit.replaced.clone(),
-        terms: terms::parse(&edit.terms()).ok()?,
+        options: publishing::parse(&edit.options()).ok()?,
     };
     let digest = edit_digest(&build_request_spec(&set.spec, stamped.clone())).ok()?;
     (digest.to_string() == edit.requested_by.spec_digest).then_some(stamped)
@@ -506,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn changed_terms_replace_only_open_request() {
+    fn changed_options_replace_only_open_request() {
         let spec = json!({"values": {"a": 1, "b": "x"}, "undoWindow": "60m", "autoUndo": true, "publishAt": FUTURE});
         let request = edit(&edited_by_ada(json!({"requestState": "Approved"})), spec.clone()).expect("an edit");
         assert_eq!(

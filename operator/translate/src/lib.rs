@@ -8,9 +8,6 @@ pub mod adoption;
 pub mod changes;
 mod cluster;
 pub mod cluster_roles;
-#[doc(hidden)]
-mod compat;
-#[doc(hidden)]
 pub mod config_map;
 pub mod config_set;
 mod identity;
@@ -22,18 +19,17 @@ pub mod object_size;
 pub mod pending;
 pub mod pod_template;
 pub mod projection;
+pub mod publishing;
 pub mod pull_requests;
 pub mod reader_rollout;
 mod request;
 mod review_rules;
 pub mod rollout;
 mod subject;
-pub mod terms;
 pub mod text;
 pub mod users;
 pub mod warnings;
 mod webhook;
-#[doc(hidden)]
 pub mod workload;
 
 use base64::Engine as _;
@@ -45,14 +41,12 @@ use confman_api::stamp::{RequesterStatement, ReviewStatement, Signed, StampedUse
 use confman_crds::{RequestedBy, Review, ReviewStamp};
 use serde_json::Value;
 
-pub use self::compat::root::*;
 pub use cluster::{
     admins_warning, check_new_owner, cluster_defaults, cluster_governance, initial_governance, names_two_people,
     restore_warning,
 };
 pub use namespace::{
-    convert_workflow, governance_digest, governance_digest_with_defaults, namespace_path, namespace_settings,
-    schema_in_config_map,
+    governance_digest, governance_digest_with_defaults, namespace_path, namespace_settings, schema_in_config_map,
 };
 pub use request::request_spec;
 pub use subject::parse_subjects;

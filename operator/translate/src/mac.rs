@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 
-pub use crate::compat::mac::*;
 use confman_api::digest::Digest;
 use confman_api::stamp::{GovernanceStatement, Signed, Statement, stamp_digest};
 use confman_crds::GOVERNANCE_STAMP_ANNOTATION;

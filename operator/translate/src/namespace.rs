@@ -21,7 +21,7 @@ use confman_crds::{
 
 use super::review_rules::convert_review_rules;
 use super::subject::parse_subjects;
-use super::{FieldError, terms};
+use super::{FieldError, publishing};
 
 /// Converts and validates `spec`. The result leaves out a schema that is stored in a `ConfigMap`, which is loaded
 /// separately.
@@ -92,8 +92,8 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
 }
 
 fn convert_freeze(given: &FreezeSpec) -> Result<Freeze, FieldError> {
-    let from = terms::parse_time("spec.freeze.from", given.from.as_deref())?;
-    let until = terms::parse_time("spec.freeze.until", given.until.as_deref())?;
+    let from = publishing::parse_time("spec.freeze.from", given.from.as_deref())?;
+    let until = publishing::parse_time("spec.freeze.until", given.until.as_deref())?;
     if let Some((from, until)) = from.zip(until).filter(|(from, until)| until <= from) {
         let detail = format!("{until} is not after spec.freeze.from, {from}; give a later time");
         return Err(FieldError::new("spec.freeze.until", detail));
@@ -129,7 +129,7 @@ fn convert_roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
 }
 
 /// Converts everything but `approvers` and `pullRequests`, which the state machine keeps beside the workflow.
-pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldError> {
+pub(crate) fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldError> {
     let WorkflowSpec {
         require_approval,
         min_approvers,
@@ -149,8 +149,8 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
     } = given;
 
     let default_field = format!("{field}.defaultUndoWindow");
-    let default_undo_window = terms::parse_undo_window(&default_field, default_undo_window.as_deref())?;
-    let max_undo_window = terms::parse_undo_window(&format!("{field}.maxUndoWindow"), max_undo_window.as_deref())?;
+    let default_undo_window = publishing::parse_undo_window(&default_field, default_undo_window.as_deref())?;
+    let max_undo_window = publishing::parse_undo_window(&format!("{field}.maxUndoWindow"), max_undo_window.as_deref())?;
     let windows = default_undo_window.zip(max_undo_window);
     if let Some((default, max)) = windows.filter(|(default, max)| default > max) {
         let detail = format!("{default} is longer than maxUndoWindow, {max}; shorten it, or raise the maximum");

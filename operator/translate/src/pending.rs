@@ -7,7 +7,6 @@ use confman_api::projection::PendingGovernance;
 use confman_api::publish_request::{PublishRequestView, Requirements, ReviewView};
 use confman_crds::{PendingGovernance as Shown, RefusedReview, Review};
 
-pub use crate::compat::pending::*;
 use crate::text::truncate;
 
 const MAX_LOOSENING_SUMMARY_BYTES: usize = 1024;

@@ -7,13 +7,12 @@ use confman_api::deploy::{DEPLOYS_LABEL, DeployScope, DeployScopes};
 use confman_api::ids::ConfigKey;
 use confman_api::namespace::SOAK_LABEL;
 use confman_api::projection::{ProjectionFormat, formats_label};
-use confman_api::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL};
+use confman_api::rollout_settings::{MAX_ROLLOUT_SETTINGS_BYTES, SAFEGUARDS_LABEL};
 use confman_api::setting_name::to_stored;
 use confman_crds::{ConfigNamespaceSpec, DotenvDialect, Projection, ProjectionFormat as Format};
 
 use super::FieldError;
 use super::rollout::longest_soak;
-pub use crate::compat::projection::*;
 
 pub fn projection_format(projection: &Projection) -> ProjectionFormat {
     match (projection.format, projection.dialect) {
@@ -28,7 +27,7 @@ pub fn projection_format(projection: &Projection) -> ProjectionFormat {
 }
 
 /// Builds the namespace labels from which the nodes learn which formats to warn about, how long rollouts soak, and
-/// which safeguards apply. These are labels rather than settings, because released nodes and clients reject unknown
+/// which rollout settings apply. These are labels rather than settings, because released nodes and clients reject unknown
 /// settings.
 pub(crate) fn build_labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String, String>, FieldError> {
     let projections = &spec.projections;
@@ -41,20 +40,20 @@ pub(crate) fn build_labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String
     let labels = formats.into_iter();
     let labels = labels.map(|(label, names)| (label.to_owned(), Vec::from_iter(names).join(",")));
     let soak = longest_soak(projections)?.map(|soak| (SOAK_LABEL.to_owned(), soak.to_string()));
-    let safeguards = Some(super::reader_rollout::safeguards(spec)?).filter(|it| !it.is_empty());
-    let safeguards = safeguards.map(|it| (SAFEGUARDS_LABEL.to_owned(), canonical_json(&it)));
-    if let Some((_, text)) = &safeguards
-        && text.len() > MAX_SAFEGUARDS_BYTES
+    let rollout_settings = Some(super::reader_rollout::rollout_settings(spec)?).filter(|it| !it.is_empty());
+    let rollout_settings = rollout_settings.map(|it| (SAFEGUARDS_LABEL.to_owned(), canonical_json(&it)));
+    if let Some((_, text)) = &rollout_settings
+        && text.len() > MAX_ROLLOUT_SETTINGS_BYTES
     {
         let detail = format!(
-            "rollouts and watch take {} bytes, the limit is {MAX_SAFEGUARDS_BYTES}; use recording rules for long queries",
+            "rollouts and watch take {} bytes, the limit is {MAX_ROLLOUT_SETTINGS_BYTES}; use recording rules for long queries",
             text.len()
         );
         return Err(FieldError::new("spec", detail));
     }
     Ok(labels
         .chain(soak)
-        .chain(safeguards)
+        .chain(rollout_settings)
         .chain(deploys_label(projections)?)
         .collect())
 }

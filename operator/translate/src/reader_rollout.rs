@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 
 use confman_api::ids::NamespacePath;
-use confman_api::safeguards::{HealthRules, PodCount, ReaderRules, ReaderStageRules, RolloutSettings};
+use confman_api::rollout_settings::{HealthRules, PodCount, ReaderRules, ReaderStageRules, RolloutSettings};
 use confman_crds::{ConfigNamespaceSpec, PromoteMode, ReaderRollout, ReaderStage, WorkloadRef};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::FieldError;
-use super::rollout::{convert_checks, convert_safeguards, parse_deadline};
+use super::publishing::parse_period;
+use super::rollout::{convert_checks, convert_rollout_settings, parse_deadline};
 use super::subject::parse_subjects;
-use super::terms::parse_period;
 
 /// The placeholder in a query for the pods that have the change.
 pub const PODS_PLACEHOLDER: &str = "$pods";
 const MAX_PODS: u16 = 1000;
 
 /// Converts the rollouts and the watch of `spec` to the `RolloutSettings` that the nodes treat as part of its governance.
-pub fn safeguards(spec: &ConfigNamespaceSpec) -> Result<RolloutSettings, FieldError> {
+pub fn rollout_settings(spec: &ConfigNamespaceSpec) -> Result<RolloutSettings, FieldError> {
     if spec.rollout.is_some() && spec.watch.is_some() {
         let detail = "spec.rollout watches workloads too; move those of spec.watch into its last stage";
         return Err(FieldError::new("spec.watch", detail));
@@ -26,7 +26,7 @@ pub fn safeguards(spec: &ConfigNamespaceSpec) -> Result<RolloutSettings, FieldEr
     let rollout = spec.rollout.as_ref().map(|given| convert(given, &spec.path));
     Ok(RolloutSettings {
         rollout: rollout.transpose()?,
-        ..convert_safeguards(&spec.projections, spec.watch.as_ref())?
+        ..convert_rollout_settings(&spec.projections, spec.watch.as_ref())?
     })
 }
 
@@ -276,7 +276,7 @@ mod tests {
             let mut spec = spec(1, restart, false);
             let projections = json!([{"configMapName": "api", "format": "keys", "rollout": {"stages": [stage]}}]);
             spec.projections = serde_json::from_value(projections).expect("projections");
-            assert_eq!(safeguards(&spec).err().map(|error| error.field).as_deref(), field);
+            assert_eq!(rollout_settings(&spec).err().map(|error| error.field).as_deref(), field);
         }
     }
 
@@ -294,7 +294,7 @@ mod tests {
     #[test]
     fn stamp_binds_restart_and_per_workload_only_if_set() {
         let specs = [spec(1, false, false), spec(1, true, false), spec(1, false, true)];
-        let stamped = json!(safeguards(&specs[0]).expect("it is valid")).to_string();
+        let stamped = json!(rollout_settings(&specs[0]).expect("it is valid")).to_string();
         assert!(
             !stamped.contains("restart") && !stamped.contains("perWorkload"),
             "{stamped}"

@@ -46,7 +46,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
     Ok(RequestSpec {
         reason: spec.reason.clone(),
         on_behalf_of: spec.on_behalf_of.iter().cloned().collect(),
-        terms: super::terms::from_request(spec)?,
+        options: super::publishing::from_request(spec)?,
         expected_revision: convert_version("spec.expectedRevision", spec.expected_revision)?,
         amends: in_field("spec.amends", spec.amends.as_deref().map(RequestId::parse).transpose())?,
         reverts: in_field(

@@ -4,15 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::Period;
-use confman_api::safeguards::{
+use confman_api::rollout_settings::{
     CheckRule, DEFAULT_BAKE, DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK, HealthRules, RolloutRules, RolloutSettings,
     StageRules, Threshold, WatchRules,
 };
 use confman_crds::{Check, ConfigNamespaceSpec, Projection, Watch, WorkloadRef};
 
 use super::FieldError;
-use super::terms::parse_period;
-pub use crate::compat::rollout::*;
+use super::publishing::parse_period;
 
 /// Maximum length of a `ConfigMap` name.
 const MAX_NAME_BYTES: usize = 253;
@@ -112,14 +111,17 @@ pub fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
 
 /// Converts the rollouts of `projections` and `spec.watch` (`given`) to the `RolloutSettings` that the nodes treat as part
 /// of the namespace's governance.
-pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<RolloutSettings, FieldError> {
+pub fn convert_rollout_settings(
+    projections: &[Projection],
+    given: Option<&Watch>,
+) -> Result<RolloutSettings, FieldError> {
     let health = |workloads: &[WorkloadRef], checks, deadline| HealthRules {
         workloads: workloads.iter().map(WorkloadRef::to_string).collect(),
         checks,
         deadline,
     };
 
-    let mut safeguards = RolloutSettings::default();
+    let mut rollout_settings = RolloutSettings::default();
     for (index, projection) in projections.iter().enumerate() {
         let Some(rollout) = &projection.rollout else {
             continue;
@@ -141,12 +143,14 @@ pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> 
             stages: stages.collect(),
             bake: rollout.bake.as_ref().and(Some(bake_time(index, projection)?)),
         };
-        safeguards.rollouts.insert(projection.config_map_name.clone(), rules);
+        rollout_settings
+            .rollouts
+            .insert(projection.config_map_name.clone(), rules);
     }
 
     if let Some(given) = given {
         let watch = watch_settings(given)?;
-        safeguards.watch = Some(WatchRules {
+        rollout_settings.watch = Some(WatchRules {
             bake: given.bake.as_ref().and(Some(watch.bake)),
             health: health(
                 &watch.workloads,
@@ -156,7 +160,7 @@ pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> 
         });
     }
 
-    Ok(safeguards)
+    Ok(rollout_settings)
 }
 
 /// Validates the rollout stages of `projection` and fills in their defaults; empty without a rollout. `index` is its
@@ -191,7 +195,6 @@ pub fn resolve_stages(index: usize, projection: &Projection) -> Result<Vec<Stage
 }
 
 /// Returns the `ConfigMap` of each stage in order, or the only one.
-#[doc(hidden)]
 pub fn config_maps_of(projection: &Projection) -> Vec<String> {
     let stages = resolve_stages(0, projection).unwrap_or_default();
     if stages.is_empty() {

@@ -1,13 +1,11 @@
 //! Escapes and truncates untrusted text that reviewers will read.
 
-pub use crate::compat::text::*;
 use confman_api::text::is_invisible;
 pub use confman_api::text::truncate;
 
 pub(crate) const SHORT_DIGEST_CHARS: usize = 12;
 
 /// Returns the first hex digits of `digest`, without the `sha256:` prefix.
-#[doc(hidden)]
 pub fn short_digest(digest: &str) -> String {
     let hex = digest.trim_start_matches("sha256:");
     hex.chars().take(SHORT_DIGEST_CHARS).collect()

@@ -36,7 +36,6 @@ impl User {
     }
 
     /// Returns `None` for a pod, a Job or a `CronJob`.
-    #[doc(hidden)]
     pub fn to_workload(&self) -> Option<Workload> {
         Some(Workload {
             kind: workload::parse_kind(&self.kind)?,
@@ -67,7 +66,6 @@ pub async fn list(client: &Client, namespace: &str) -> kube::Result<Vec<User>> {
 }
 
 /// Gives each `Rollout` with a `workloadRef` the pod template of its Deployment, if that is among `users`.
-#[doc(hidden)]
 pub fn inline_templates(users: &mut [User]) {
     for position in 0..users.len() {
         let rollout = Some(&users[position]).filter(|user| user.kind == ARGO_ROLLOUT);
@@ -106,7 +104,6 @@ fn resources() -> Vec<ApiResource> {
 }
 
 /// Reads the owner of a pod. `name` must be safe in a URL.
-#[doc(hidden)]
 pub async fn get_owner(
     client: &Client,
     namespace: &str,
@@ -125,7 +122,6 @@ pub async fn get_owner(
 }
 
 /// Reads a workload. A `Rollout` gets the pod template that it refers to, if that exists.
-#[doc(hidden)]
 pub async fn get_workload(client: &Client, namespace: &str, reference: &WorkloadRef) -> kube::Result<Option<Workload>> {
     let kind = reference.kind;
     let Some(object) = get(client, namespace, &workload::resource(kind), &reference.name).await? else {

@@ -40,7 +40,7 @@ pub fn resource(kind: WorkloadKind) -> ApiResource {
 }
 
 /// Returns `None` for a kind that keeps no pods running, or that no rollout can restart.
-pub fn parse_kind(name: &str) -> Option<WorkloadKind> {
+pub(crate) fn parse_kind(name: &str) -> Option<WorkloadKind> {
     KINDS.into_iter().find(|kind| format!("{kind:?}") == name)
 }
 
@@ -122,7 +122,7 @@ impl Workload {
     }
 
     /// Lets this `Rollout` be read as if it had the pod template of `deployment`, its [`Self::template_owner`].
-    pub fn inline_template(&mut self, deployment: &DynamicObject) {
+    pub(crate) fn inline_template(&mut self, deployment: &DynamicObject) {
         let (own, referenced) = (&mut self.object.data["spec"], &deployment.data["spec"]);
         own["template"] = referenced["template"].clone();
         own["workloadRef"][REFERENCED_GENERATION] = json!(deployment.metadata.generation);

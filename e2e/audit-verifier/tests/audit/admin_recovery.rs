@@ -2,7 +2,7 @@
 
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, PublishHeld, RecoverAdmins};
+use confman_core::proposal::{Command, PublishWaiting, RecoverAdmins};
 use confman_testing::alter::rechained;
 use confman_testing::world::World;
 
@@ -20,7 +20,7 @@ fn recovery_is_valid_only_from_nodes_and_after_delay() {
     };
     let asked_at = world.now.to_string();
     world.now = RecoverAdmins::DELAY.end_from(world.now);
-    let publish = Command::PublishHeld(PublishHeld {
+    let publish = Command::PublishWaiting(PublishWaiting {
         request_id,
         verdict: None,
         refusal: None,

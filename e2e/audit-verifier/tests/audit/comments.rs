@@ -59,7 +59,7 @@ fn approval_of_a_machine_and_passing_it_are_valid_but_replace_no_person() {
     assert!(!verify_lines(&rechained(&forged), None).objections.is_empty());
 
     let mut urgent = spec("payments", "rate", "2");
-    urgent.terms.urgent = true;
+    urgent.options.urgent = true;
     world.submit_spec("root", "r2", urgent).expect("a submission");
     world.approve("ruth", "r2").expect("an approval");
     assert_eq!(world.live_version("/payments", "rate").expect("a value").number, 2);

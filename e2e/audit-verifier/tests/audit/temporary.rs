@@ -6,7 +6,7 @@ mod time_reset;
 
 use confman_core::cluster::NEWEST_VERSION;
 use confman_core::ids::{Period, StandbyName};
-use confman_core::proposal::{ActivateStandby, Command, PublishHeld};
+use confman_core::proposal::{ActivateStandby, Command, PublishWaiting};
 use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_testing::builders::{caller, request_id, seconds, spec, value, workflow};
 use confman_testing::world::World;
@@ -29,18 +29,18 @@ fn start_at(version: u16) -> World {
     world
 }
 
-fn submit(world: &mut World, id: &str, keys: &[&str], text: &str, terms: PublishingOptions) {
+fn submit(world: &mut World, id: &str, keys: &[&str], text: &str, options: PublishingOptions) {
     let change = |name: &&str| spec("", name, text).changes().next();
     let requested = RequestSpec {
         more: keys[1..].iter().filter_map(change).collect(),
-        terms,
+        options,
         ..spec("payments", keys[0], text)
     };
     world.submit_spec("ada", id, requested).expect("a submission");
 }
 
-fn approved(world: &mut World, id: &str, keys: &[&str], text: &str, terms: PublishingOptions) {
-    submit(world, id, keys, text, terms);
+fn approved(world: &mut World, id: &str, keys: &[&str], text: &str, options: PublishingOptions) {
+    submit(world, id, keys, text, options);
     world.approve("bob", id).expect("an approval");
 }
 
@@ -62,12 +62,14 @@ fn standby() -> PublishingOptions {
 
 fn trigger(world: &mut World, id: &str, second: i64) {
     world.now = seconds(second);
-    let command = PublishHeld {
+    let command = PublishWaiting {
         request_id: request_id(id),
         refusal: None,
         verdict: None,
     };
-    world.apply(Command::PublishHeld(command)).expect("the leader's step");
+    world
+        .apply(Command::PublishWaiting(command))
+        .expect("the leader's step");
 }
 
 /// Activates the standby change `id` for 30 s, and returns the ID of the activation.
@@ -155,10 +157,10 @@ fn undo_never_restores_a_temporary_value_before_version_five() {
         undo_window: Some(Period::from_secs(60)),
         ..PublishingOptions::default()
     };
-    for terms in [undoable, expiring()] {
+    for options in [undoable, expiring()] {
         let mut world = start_at(4);
         approved(&mut world, "t", &["rate"], "2", expiring());
-        approved(&mut world, "u", &["rate"], "3", terms);
+        approved(&mut world, "u", &["rate"], "3", options);
         world.review("carol", "u", Decision::Undo).expect("an undo");
         let (lines, temporary) = (valid_export(&world, 3), value("2").digest().to_string());
         assert_objection(

@@ -17,7 +17,7 @@ fn export_with_undo() -> Vec<String> {
     world.approve("bob", "r1").expect("an approval");
     let request_spec = RequestSpec {
         more: spec("", "limit", "7").changes().collect(),
-        terms: PublishingOptions {
+        options: PublishingOptions {
             undo_window: Some(Period::parse("1d1m").expect("a duration")),
             auto_undo: false,
             publish_at: Some(seconds(100)),
@@ -86,8 +86,8 @@ fn only_operator_undoes_late_and_not_after_a_successful_rollout() {
     let declaration = world.declaration_with_settings("root", "/payments", "payments", settings);
     world.apply_declaration(&declaration).expect("a rollout");
     let mut request_spec = spec("payments", "rate", "2");
-    request_spec.terms.undo_window = Period::parse("1m").ok();
-    request_spec.terms.auto_undo = true;
+    request_spec.options.undo_window = Period::parse("1m").ok();
+    request_spec.options.auto_undo = true;
     world.submit_spec("ada", "r1", request_spec).expect("a submission");
     world.approve("bob", "r1").expect("an approval");
     let request = world.request("r1").expect("a request");

@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
-use confman_core::cluster_version::REVIEW_RULES_VERSION;
+use confman_core::cluster_version::Feature;
 use confman_core::publish_request::RequestState;
 use confman_testing::acts::any_history;
 use confman_testing::git_history::{GitWorld, any_git_history};
@@ -33,7 +33,7 @@ fn play_seeded(number: u64) -> World {
         return play_at(&history, versions);
     }
     let ((policy, actions), versions) = seeded(&(any_git_history(), any_versions()), number);
-    let mut git = GitWorld::created_at(versions.current.max(REVIEW_RULES_VERSION), policy);
+    let mut git = GitWorld::created_at(versions.current.max(Feature::ReviewRules.version()), policy);
     for action in actions {
         git.perform(action);
     }

@@ -12,6 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use confman_e2e::harness::kubectl::text_at;
 use confman_e2e::harness::release::Release;
 use confman_translate::adoption;
+use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::deploys::{Deploys, Obstacle, Phase, Stored};
 use flate2::read::GzDecoder;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -163,8 +164,8 @@ fn pending_deploy_yields_the_copy_that_its_pods_mount() -> anyhow::Result<()> {
         else {
             continue;
         };
-        let name = adoption::deploy_copy_name(CONFIG_MAP, &pending.copy_id);
-        assert!(adoption::is_deploy_copy(CONFIG_MAP, &name), "{name}");
+        let name = CopyKind::Deploy.name(CONFIG_MAP, &pending.copy_id);
+        assert!(CopyKind::Deploy.is_copy(CONFIG_MAP, &name), "{name}");
         let mut rebuilt = ConfigMap::default();
         deploys.fill_with(&pending, &mut rebuilt);
         let copy = state.config_map(&name)?;

@@ -4,7 +4,6 @@ mod audit_exports;
 mod deploys;
 mod flags;
 mod resources;
-mod rust_paths;
 mod schemas;
 
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");

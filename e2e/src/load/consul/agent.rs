@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::harness::http::Connection;
-use crate::harness::processes::Process;
 use crate::load::http::ensure_success;
+use confman_launcher::processes::Process;
 
 const TIMEOUT: Duration = Duration::from_mins(1);
 

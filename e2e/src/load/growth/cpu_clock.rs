@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::harness::processes::Process;
+use confman_launcher::processes::Process;
 
 /// User and system time are each rounded to a tick.
 const MAX_ROUNDING: Duration = Duration::from_millis(20);

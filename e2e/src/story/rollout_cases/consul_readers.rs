@@ -16,11 +16,11 @@ use super::exposure;
 use super::manifests::{self, Application, CONSUL_IMAGE};
 use crate::harness::console::{PollResult, format_duration};
 use crate::harness::kubectl::text_at;
-use crate::harness::processes::find_pids;
 use crate::harness::repository_root;
 use crate::story::install::await_leader;
 use crate::story::rollout_variants::{kill, kill_operator};
 use crate::story::{CLUSTER, DemoContext};
+use confman_launcher::processes::find_pids;
 
 const REPLICAS: u32 = 8;
 /// The delay leaves time to find the canary and to kill something before the first crash.

@@ -29,8 +29,8 @@ pub(super) fn switch_outlasts_abort_and_fix(case: &Case<'_>) -> anyhow::Result<S
     for workload in &workloads {
         workload.onboard(case, &TIMING)?;
     }
-    let terms = ["--standby", case.name, "--expires-after", "1h"];
-    let standby = submit_and_approve(case, Some(EDITOR), PUBLISHER, ("SWITCH", ON), &terms)?;
+    let options = ["--standby", case.name, "--expires-after", "1h"];
+    let standby = submit_and_approve(case, Some(EDITOR), PUBLISHER, ("SWITCH", ON), &options)?;
     case.wait_until("Standby", "publishrequest", &standby.request, |request| {
         reason_and_message(request, "Ready").0 == "Standby"
     })?;

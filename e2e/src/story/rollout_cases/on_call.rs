@@ -70,8 +70,8 @@ pub(super) fn activation_ends_without_its_leader(case: &Case<'_>) -> anyhow::Res
     let case = &case.with_timeout(WAIT_TIMEOUT);
     await_ready_cluster(case)?;
     case.deploy(&Application::watched(case.name))?;
-    let terms = ["--standby", case.name, "--expires-after", "1h"];
-    let standby = submit_and_approve(case, Some(EDITOR), PUBLISHER, (KEY, ALSO_GOOD), &terms)?;
+    let options = ["--standby", case.name, "--expires-after", "1h"];
+    let standby = submit_and_approve(case, Some(EDITOR), PUBLISHER, (KEY, ALSO_GOOD), &options)?;
     case.wait_until("Standby", "publishrequest", &standby.request, |request| {
         reason_and_message(request, "Ready").0 == "Standby"
     })?;
@@ -136,18 +136,18 @@ pub(super) fn await_ready_cluster(case: &Case<'_>) -> anyhow::Result<String> {
     })
 }
 
-/// Submits one key with the plugin and the flags in `terms`. Without a `requester`, the admin submits.
+/// Submits one key with the plugin and the flags in `options`. Without a `requester`, the admin submits.
 pub(super) fn submit_and_approve(
     case: &Case<'_>,
     requester: Option<&str>,
     approver: &str,
     (key, value): (&str, &str),
-    terms: &[&str],
+    options: &[&str],
 ) -> anyhow::Result<Change> {
     let qualified = format!("{}/{key}", case.name);
     let mut arguments = vec!["confman", "submit", qualified.as_str(), value, "-o", "json"];
     arguments.extend(["--reason", "Handle an incident"]);
-    arguments.extend_from_slice(terms);
+    arguments.extend_from_slice(options);
     arguments.extend(requester.into_iter().flat_map(|user| ["--context", user]));
     let object: Value = serde_json::from_str(&case.kubectl(&arguments)?).context("parse the request")?;
     let name = text_at(&object, "/metadata/name");

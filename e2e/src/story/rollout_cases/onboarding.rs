@@ -11,11 +11,11 @@ use super::case::{Case, GOOD, is_condition_true, is_serving};
 use super::manifests::{self, CONSUL_IMAGE, CONTAINER, KEY, POD_SPEC, set_fields};
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::text_at;
-use crate::harness::processes::find_pids;
 use crate::harness::repository_root;
 use crate::story::DemoContext;
 use crate::story::govern::OTHER_ADMIN;
 use crate::story::rollout_variants::kill;
+use confman_launcher::processes::find_pids;
 
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_mins(2);
 /// How many pods a workload has when it is onboarded. Each is started twice, so cases that need more scale up later.

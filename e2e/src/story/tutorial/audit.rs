@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::shell_quote;
-use crate::harness::processes::{Process, workspace_binary};
 use crate::story::{DemoContext, REQUESTER, STEP_TIMEOUT};
+use confman_launcher::processes::{Process, workspace_binary};
 
 pub(super) fn verify(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let export = export(demo)?;

@@ -7,9 +7,9 @@ use std::process::Command;
 use anyhow::Context as _;
 
 use super::OWNER;
-use crate::harness::processes::workspace_binary;
 use crate::harness::repository_root;
 use crate::story::DemoContext;
+use confman_launcher::processes::workspace_binary;
 
 const PLUGIN: &str = "kubectl-confman";
 const REGISTRY: &str = "registry.example/tools";

@@ -6,8 +6,8 @@ use anyhow::Context as _;
 
 use super::{SHOP, page};
 use crate::harness::console::PollResult;
-use crate::harness::processes::Process;
 use crate::story::{DemoContext, STEP_TIMEOUT};
+use confman_launcher::processes::Process;
 
 const TYPO: &str = "lisen";
 const GOOD_ANSWER: &str = "Your cart is empty";

@@ -7,4 +7,3 @@ pub use confman_core::namespace::{
     WorkflowSettings as WorkflowSchema,
 };
 pub use confman_core::openapi::RolesSchema;
-pub use confman_core::webhook::WebhookTarget as WebhookTargetSchema;

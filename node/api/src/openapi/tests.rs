@@ -12,10 +12,10 @@ use confman_core::namespace::{
 use confman_core::outcome::Rejection;
 use confman_core::principal::Principal;
 use confman_core::publish_request::PullRequestRecord;
-use confman_core::safeguards::{SAFEGUARDS_LABEL, SafeguardsCache};
+use confman_core::rollout_settings::{RolloutSettingsCache, SAFEGUARDS_LABEL};
 use serde_json::{Value, json};
 
-fn full_safeguards() -> Value {
+fn full_rollout_settings() -> Value {
     let checks =
         json!({"max": {"query": "up", "threshold": {"max": 1}}, "min": {"query": "up", "threshold": {"min": 1}}});
     let health = json!({"workloads": ["Deployment shop"], "checks": checks, "deadline": "5m"});
@@ -40,9 +40,9 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     NamespaceSettings {
         display_name: Some("Payments".to_owned()),
         description: Some("Cards".to_owned()),
-        labels: BTreeMap::from([(SAFEGUARDS_LABEL.to_owned(), full_safeguards().to_string())]),
+        labels: BTreeMap::from([(SAFEGUARDS_LABEL.to_owned(), full_rollout_settings().to_string())]),
         webhooks: vec![serde_json::from_value(webhook).expect("a target")],
-        safeguards_cache: SafeguardsCache::default(),
+        rollout_settings_cache: RolloutSettingsCache::default(),
         governance: Governance {
             owner: Some("payments@example.com".to_owned()),
             inherit: true,
@@ -178,7 +178,7 @@ fn every_schema_and_response_reference_resolves() {
     }
 }
 
-/// `CONFMAN_WRITE_GENERATED=1 cargo test -p confman-api openapi` regenerates the document.
+/// `make generate` regenerates the document.
 #[test]
 fn committed_document_matches_generated() {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi.json");

@@ -33,7 +33,7 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::DeleteDraft(command) => entry::delete_draft::apply(context, command),
         Command::OpenRequest(command) => request::open_request::apply(context, command),
         Command::PublishApproved(command) => request::publish_approved::apply(context, command),
-        Command::PublishHeld(command) => request::publish_held::apply(context, command),
+        Command::PublishWaiting(command) => request::publish_waiting::apply(context, command),
         Command::UndoRequest(command) => request::undo_request::apply(context, command),
         Command::UndoRollout(command) => request::undo_rollout::apply(context, command),
         Command::VerifyPullRequests(command) => request::verify_pull_requests::apply(context, command),

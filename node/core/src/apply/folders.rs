@@ -119,7 +119,7 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
     context: &Context<'_, V>,
     holder: &NamespacePath,
     changes: impl IntoIterator<Item = (&'c ConfigKey, Option<&'c ConfigValue>)>,
-    terms: PublishingOptions,
+    options: PublishingOptions,
 ) -> ApplyResult<(), V> {
     if !context.has(Feature::FolderOwners) {
         return Ok(());
@@ -166,7 +166,7 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
         }
         check_no_key_returns(context, holder, prefix)?;
         if context.has(Feature::SettledHandover) && !written.iter().any(|key| key.as_str().starts_with(prefix)) {
-            let is_temporary = terms.expires_after.is_some() || terms.standby.is_some();
+            let is_temporary = options.expires_after.is_some() || options.standby.is_some();
             check_handover(context, holder, folder, &deleted, is_temporary)?;
         }
     }

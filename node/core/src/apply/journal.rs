@@ -123,7 +123,7 @@ impl AuditEventBuilder {
             contributors: request.contributors.clone(),
             set_size: (!is_single).then(size),
             set_position: None,
-            terms: request.terms,
+            options: request.options,
             pull_request: None,
         });
         self.resource.key = request.key().cloned();

@@ -3,7 +3,7 @@
 
 use crate::api_key::ApiKeyRecord;
 use crate::proposal::{
-    ActivateStandby, AddComment, AuthenticatedReview, DecideRollout, DismissApproval, FailedRollout, PublishHeld,
+    ActivateStandby, AddComment, AuthenticatedReview, DecideRollout, DismissApproval, FailedRollout, PublishWaiting,
     RecoverAdmins, RollBackEntry, RolloutOutcome, RolloutStep, UndoWrite, WithdrawDeploy,
 };
 use crate::publish_request::{PublishRequest, RequestSpec};
@@ -45,7 +45,7 @@ comments!(
     AuthenticatedReview.comment,
     DecideRollout.comment,
     DismissApproval.comment,
-    PublishHeld.refusal,
+    PublishWaiting.refusal,
     RequestSpec.reason,
     ReviewStatement.comment,
     RollBackEntry.comment

@@ -30,7 +30,7 @@ pub fn undoable_until<V: StateView>(
     request: &PublishRequest,
     now: Timestamp,
 ) -> Result<Option<Timestamp>, V::Error> {
-    if !request.terms.allows_undo() {
+    if !request.options.allows_undo() {
         return Ok(None);
     }
     let context = Context::for_reading(view, now)?;

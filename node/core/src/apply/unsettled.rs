@@ -18,7 +18,7 @@ use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::rollout::WithheldChange;
-use crate::safeguards::RolloutScope;
+use crate::rollout_settings::RolloutScope;
 use crate::state::StateView;
 use crate::stored_text;
 use crate::unsettled::{History, Stack, Unsettled, Withheld};
@@ -336,7 +336,7 @@ pub(super) fn check_urgent_carries_no_new_failure<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
 ) -> ApplyResult<(), V> {
-    if !request.terms.urgent || request.activates().is_some() {
+    if !request.options.urgent || request.activates().is_some() {
         return Ok(());
     }
     let refusal = search(context, &request.namespace, |history, withheld| {

@@ -3,6 +3,8 @@
 //! Apply never evaluates a schema. The leader does that before proposing and attaches a `Verdict`. This module checks
 //! that the verdict was made for the current state, and then rejects the violations that it lists.
 
+use std::sync::LazyLock;
+
 use crate::effect::Effect;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{effective_workflow, iter_lineage, schema_lineage};
@@ -152,8 +154,7 @@ pub(crate) fn schema_revision(lineage: &Lineage) -> Option<u64> {
 }
 
 /// The schema rules for `key` in `verdict`, or the default rules if there is no verdict.
-pub(crate) fn rules_for_key(verdict: Option<&Verdict>, key: &ConfigKey) -> KeyRules {
-    verdict
-        .map(|verdict| verdict.rules_for(key).clone())
-        .unwrap_or_default()
+pub(crate) fn rules_for_key<'a>(verdict: Option<&'a Verdict>, key: &ConfigKey) -> &'a KeyRules {
+    static NO_RULES: LazyLock<KeyRules> = LazyLock::new(KeyRules::default);
+    verdict.map_or(&NO_RULES, |verdict| verdict.rules_for(key))
 }

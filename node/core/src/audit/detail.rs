@@ -42,7 +42,6 @@ const REMARKS: [(&str, AuditKind); 7] = [
 /// What an audit event records. It is derived from the hashed members.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AuditDetail {
     /// The action, or something more specific such as `approval.dismissed`. Later releases add kinds.
@@ -233,7 +232,7 @@ fn request_event(event: &AuditEvent, workflow: &AuditWorkflow) -> Option<AuditDe
         AuditAction::RequestSuperseded => AuditDetail::with_note(AuditKind::RequestSuperseded, comment),
         AuditAction::RequestWithdrawn => withdrawal(comment?)?,
         AuditAction::RequestCommented => remark(event, comment?)?,
-        AuditAction::ConfigPublished | AuditAction::ConfigUnreviewed if workflow.terms.standby.is_some() => {
+        AuditAction::ConfigPublished | AuditAction::ConfigUnreviewed if workflow.options.standby.is_some() => {
             AuditDetail::with_text(AuditKind::StandbyActivated, comment.and_then(after_own_words))
         }
         AuditAction::ConfigRolledBack if is_by_nodes => AuditDetail::new(AuditKind::RequestExpired),

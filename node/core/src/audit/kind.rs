@@ -20,7 +20,6 @@ use super::AuditAction;
     strum::VariantArray,
 )]
 #[serde(from = "String", into = "String")]
-#[non_exhaustive]
 pub enum AuditKind {
     #[strum(serialize = "cluster.initialised")]
     ClusterInitialised,

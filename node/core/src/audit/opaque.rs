@@ -13,7 +13,7 @@ use crate::digest::Digest;
 use crate::ids::{LogPosition, Timestamp};
 use crate::principal::Principal;
 
-/// An event with a member, action, state or term that this release does not know.
+/// An event with a member, action, state or option that this release does not know.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpaqueEvent {
     json: String,

@@ -39,6 +39,7 @@ impl Feature {
             self,
             // The leader proposes no such command or field before their version.
             Self::ReviewRules | Self::Collaboration | Self::Sweeps | Self::RecordedReverts | Self::StagedDeploys
+            | Self::ManagedKeys
             // The leader authenticates and validates, and the proposal has the result.
             | Self::SpiffeMachines | Self::SchemaSpellings | Self::SpringSettings | Self::PortableText
             | Self::BacklogLimits | Self::JavaScriptPatterns
@@ -138,4 +139,4 @@ fn released_logs_exercise_every_command_and_version_gate() {
 }
 
 /// The commands that no release has yet, each with its cluster version.
-const UNRELEASED_COMMANDS: &[(&str, u16)] = &[("record-managed-keys", 9), ("next-put-entry", u16::MAX)];
+const UNRELEASED_COMMANDS: &[(&str, u16)] = &[("next-put-entry", u16::MAX)];

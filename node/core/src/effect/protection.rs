@@ -56,7 +56,7 @@ impl Effect {
     }
 
     /// Among the protected views frozen at `time`, the one whose freeze ends last.
-    pub fn longest_freeze(&self, cluster: &ClusterRecord, time: Timestamp) -> Option<(&ViewEffect, Hold<'_>)> {
+    pub(crate) fn longest_freeze(&self, cluster: &ClusterRecord, time: Timestamp) -> Option<(&ViewEffect, Hold<'_>)> {
         let frozen = self
             .protected_views(cluster)
             .filter_map(|it| Some((it, it.freeze_at(time)?)));

@@ -68,10 +68,10 @@ impl PublishRequest {
         cluster: &ClusterRecord,
         now: Timestamp,
     ) -> Vec<&'a [Arc<ConfigNamespace>]> {
-        if !self.terms.urgent {
+        if !self.options.urgent {
             return Vec::new();
         }
-        let time = self.terms.publish_at.map_or(now, |later| later.max(now));
+        let time = self.options.publish_at.map_or(now, |later| later.max(now));
         let protected = effect.into_iter().flat_map(|it| it.protected_views(cluster));
         let lineages = protected.map(ViewEffect::lineage).chain([lineage]);
         let frozen = lineages.flat_map(|lineage| frozen_lineages(lineage, time));
@@ -186,7 +186,7 @@ impl PublishRequest {
             let below = owner.and_then(|position| lineage.get(position..)).unwrap_or_default();
             let reviewers = authorized_subjects(below, matched.rule.required_action());
             // An urgent request bypasses a descendant's rule for machines if it could also pass a freeze there.
-            let may_be_passed = matched.rule.machines && self.terms.urgent && !below.is_empty();
+            let may_be_passed = matched.rule.machines && self.options.urgent && !below.is_empty();
             requirements.add(RequiredRule {
                 is_passed_below: may_be_passed && could_lift_freeze(self, below, &cluster.identity),
                 ..RequiredRule::new(matched.namespace, matched.rule, reviewers)

@@ -228,7 +228,7 @@ impl Identity {
     }
 
     /// The subset of `groups` whose members `humans.include` counts as people.
-    pub fn people_groups<'a>(&'a self, groups: &'a BTreeSet<Principal>) -> impl Iterator<Item = &'a Principal> {
+    pub(crate) fn people_groups<'a>(&'a self, groups: &'a BTreeSet<Principal>) -> impl Iterator<Item = &'a Principal> {
         groups.iter().filter(|group| {
             let mut patterns = self.humans.group_patterns();
             patterns.any(|pattern| glob_matches(pattern, &group.to_string()))

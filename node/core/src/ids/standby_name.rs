@@ -8,7 +8,7 @@ use super::{IdError, format_error};
 
 const MAX_BYTES: usize = 63;
 
-/// A DNS label, such as `payments-off`. It is stored inline, because the terms of a request are `Copy`.
+/// A DNS label, such as `payments-off`. It is stored inline, because the options of a request are `Copy`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct StandbyName([u8; MAX_BYTES]);

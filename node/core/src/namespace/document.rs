@@ -1,6 +1,6 @@
-//! The settings of a namespace as the public API shows and accepts them, with the safeguards as fields.
+//! The settings of a namespace as the public API shows and accepts them, with the rollout settings as fields.
 //!
-//! Safeguards are stored in their label, which programs also read and write, so a response has them in both forms. It
+//! Rollout settings are stored in their label, which programs also read and write, so a response has them in both forms. It
 //! also has their digest. When the document comes back, the form that no longer matches the digest is the edited one.
 //! The stored rules could not tell that: removing one form looks the same as sending the other a second time.
 
@@ -11,7 +11,9 @@ use serde_json::{Value, json};
 
 use super::{Governance, NamespaceSettings};
 use crate::digest::Digest;
-use crate::safeguards::{InvalidSafeguards, SAFEGUARDS_LABEL, SafeguardsCache, UncheckedSafeguards};
+use crate::rollout_settings::{
+    InvalidRolloutSettings, RolloutSettingsCache, SAFEGUARDS_LABEL, UncheckedRolloutSettings,
+};
 use crate::webhook::WebhookTarget;
 
 /// The settings of a namespace, which its admins control.
@@ -35,15 +37,15 @@ pub struct SettingsDocument {
     governance: Governance,
     /// Staged delivery to HTTP readers. Weakening it needs approval.
     #[serde(default, skip_serializing_if = "Value::is_null")]
-    #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::safeguards::ReaderRules>, inline))]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::rollout_settings::ReaderRules>, inline))]
     rollout: Value,
     /// The rollouts of projections, by `configMapName`. The operator sets them.
     #[serde(default, skip_serializing_if = "Value::is_null")]
-    #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, crate::safeguards::RolloutRules>, inline))]
+    #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, crate::rollout_settings::RolloutRules>, inline))]
     rollouts: Value,
     /// The health watch after a publish. The operator sets it.
     #[serde(default, skip_serializing_if = "Value::is_null")]
-    #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::safeguards::WatchRules>, inline))]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::rollout_settings::WatchRules>, inline))]
     watch: Value,
     /// Digest of `rollout`, `rollouts` and `watch` as they were read. The label `confman.io/safeguards` repeats those
     /// fields as JSON text; send the digest back unchanged, and the form that you edited or removed takes effect.
@@ -54,9 +56,9 @@ pub struct SettingsDocument {
 
 impl From<&NamespaceSettings> for SettingsDocument {
     fn from(settings: &NamespaceSettings) -> Self {
-        let safeguards = settings.safeguards();
+        let rollout_settings = settings.rollout_settings();
         let has_label = settings.labels.contains_key(SAFEGUARDS_LABEL);
-        let mut fields = json!(safeguards);
+        let mut fields = json!(rollout_settings);
         Self {
             display_name: settings.display_name.clone(),
             description: settings.description.clone(),
@@ -66,15 +68,15 @@ impl From<&NamespaceSettings> for SettingsDocument {
             rollout: fields["rollout"].take(),
             rollouts: fields["rollouts"].take(),
             watch: fields["watch"].take(),
-            safeguards_digest: has_label.then(|| Digest::of_canonical(&safeguards)),
+            safeguards_digest: has_label.then(|| Digest::of_canonical(&rollout_settings)),
         }
     }
 }
 
 impl SettingsDocument {
     /// The settings that a request asks for. The label keeps its text unless the fields change the rules.
-    pub fn into_requested(mut self) -> Result<NamespaceSettings, InvalidSafeguards> {
-        let unchecked = UncheckedSafeguards {
+    pub fn into_requested(mut self) -> Result<NamespaceSettings, InvalidRolloutSettings> {
+        let unchecked = UncheckedRolloutSettings {
             rollout: self.rollout.take(),
             rollouts: self.rollouts.take(),
             watch: self.watch.take(),
@@ -83,7 +85,7 @@ impl SettingsDocument {
         let as_read = self.safeguards_digest;
         let mut settings = self.into_shown();
         let in_fields = Digest::of_canonical(&fields);
-        let in_label = Digest::of_canonical(&settings.safeguards());
+        let in_label = Digest::of_canonical(&settings.rollout_settings());
 
         let are_fields_edited = as_read.map_or(!fields.is_empty(), |digest| digest != in_fields);
         if !are_fields_edited || in_fields == in_label {
@@ -92,9 +94,9 @@ impl SettingsDocument {
         let is_label_edited = settings.labels.contains_key(SAFEGUARDS_LABEL) && as_read != Some(in_label);
         if is_label_edited {
             let detail = format!("{SAFEGUARDS_LABEL} contradicts rollout, rollouts or watch; edit only one form");
-            return Err(InvalidSafeguards::new("labels", detail));
+            return Err(InvalidRolloutSettings::new("labels", detail));
         }
-        settings.set_safeguards(&fields);
+        settings.set_rollout_settings(&fields);
         Ok(settings)
     }
 
@@ -106,7 +108,7 @@ impl SettingsDocument {
             labels: self.labels,
             webhooks: self.webhooks,
             governance: self.governance,
-            safeguards_cache: SafeguardsCache::default(),
+            rollout_settings_cache: RolloutSettingsCache::default(),
         }
     }
 }

@@ -58,7 +58,7 @@ impl SettingsField {
             labels,
             webhooks,
             governance,
-            safeguards_cache: _,
+            rollout_settings_cache: _,
         } = source;
         let Governance {
             owner,

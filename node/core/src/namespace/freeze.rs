@@ -24,7 +24,7 @@ pub struct Freeze {
 }
 
 impl Freeze {
-    pub const MAX_REASON_BYTES: usize = 256;
+    pub(crate) const MAX_REASON_BYTES: usize = 256;
 
     /// Returns whether the freeze is active at `time`.
     pub fn covers(&self, time: Timestamp) -> bool {

@@ -99,7 +99,9 @@ pub fn schema_lineage<'a>(
 }
 
 /// The nearest retention setting in `lineage`. `None` keeps versions forever.
-pub fn effective_retention<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>) -> Option<HistoryRetention> {
+pub(crate) fn effective_retention<'a>(
+    lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
+) -> Option<HistoryRetention> {
     lineage
         .into_iter()
         .find_map(|namespace| namespace.settings.governance.history_retention)

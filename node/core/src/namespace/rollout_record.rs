@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
-use crate::safeguards::RolloutScope;
+use crate::rollout_settings::RolloutScope;
 
 /// The replicated progress of a namespace's rollout.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -171,7 +171,7 @@ impl Workflow {
     /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` and `auto_undo` are
     /// defaults, so the one in `self` wins if it is set.
     #[must_use]
-    pub fn merge_strictest(self, other: Self) -> Self {
+    pub(crate) fn merge_strictest(self, other: Self) -> Self {
         Self {
             require_approval: self.require_approval || other.require_approval,
             min_approvers: self.min_approvers.max(other.min_approvers),
@@ -236,7 +236,7 @@ impl Workflow {
         self.max_undo_window.unwrap_or(Self::MAX_UNDO_WINDOW)
     }
 
-    /// How long a change that sets no terms can be undone automatically; `None` if it cannot.
+    /// How long a change that sets no options can be undone automatically; `None` if it cannot.
     pub fn auto_undo_window(self) -> Option<Period> {
         let window = self.default_undo_window.unwrap_or(Self::AUTO_UNDO_WINDOW);
         Some(window.min(self.effective_max_undo_window()))
@@ -247,7 +247,7 @@ impl Workflow {
         self.warnings == Some(WarningMode::Deny)
     }
 
-    pub fn allows_instant_rollback(self) -> bool {
+    pub(crate) fn allows_instant_rollback(self) -> bool {
         self.rollback == Some(RollbackMode::Instant)
     }
 

@@ -75,7 +75,6 @@ pub struct Outline {
     groups: Groups,
     /// The place of each node of `source`.
     locations: Vec<Location>,
-    places_by_line: OnceLock<BTreeMap<usize, Place>>,
 }
 
 impl Outline {
@@ -111,11 +110,6 @@ impl Outline {
         }
     }
 
-    /// The extension of `key` decides the format, or else the text does.
-    pub fn of_text(key: &ConfigKey, text: &str) -> Self {
-        Self::of_file_or_word(Rules::Current, key.as_str(), text)
-    }
-
     /// Numbers the items and blocks without a name of their own as the `known` outlines number the same ones. Returns
     /// `None` if there is nothing to number.
     pub(super) fn matched_to(&self, known: &[&Self]) -> Option<Self> {
@@ -146,36 +140,8 @@ impl Outline {
     }
 
     /// Lists the lines of a setting, counting from 1. Those of a block are its heading and the first of each entry.
-    pub fn lines_of(&self, place: &Place) -> Vec<usize> {
+    pub(super) fn lines_of(&self, place: &Place) -> Vec<usize> {
         self.at(place).lines.iter().copied().collect()
-    }
-
-    /// Returns the place that encloses all that a line sets or opens. Blank lines, comments and closing brackets have none.
-    pub fn place_of_line(&self, line: usize) -> Option<&Place> {
-        self.places_by_line.get_or_init(|| self.index_lines()).get(&line)
-    }
-
-    /// A line with both a heading and settings belongs to the settings.
-    fn index_lines(&self) -> BTreeMap<usize, Place> {
-        if self.form == Form::Scalar {
-            return BTreeMap::from([(1, Place::default())]);
-        }
-        let (mut headings, mut settings) = (BTreeMap::new(), BTreeMap::<usize, Place>::new());
-        for (node, Location { place, .. }) in self.source.tree.nodes.iter().zip(&self.locations).skip(1) {
-            if matches!(node.label, Label::Document) && node.value.is_empty() {
-                continue;
-            }
-            if node.has_children && node.value.is_empty() {
-                headings.insert(node.lines[0], place.clone());
-                continue;
-            }
-            for &line in &node.lines {
-                let known = settings.entry(line).or_insert_with(|| place.clone());
-                *known = known.shared_with(place);
-            }
-        }
-        headings.extend(settings);
-        headings
     }
 
     pub(super) fn comments(&self) -> &[String] {

@@ -134,18 +134,6 @@ impl Place {
         PathId::ROOT.join(self.name())
     }
 
-    /// The innermost place that encloses both.
-    pub(super) fn shared_with(&self, other: &Self) -> Self {
-        let (mut one, mut other) = (self, other);
-        while one != other {
-            if one.depth() < other.depth() {
-                std::mem::swap(&mut one, &mut other);
-            }
-            one = one.parent().unwrap_or(other);
-        }
-        one.clone()
-    }
-
     fn depth(&self) -> usize {
         self.0.as_ref().map_or(0, |segment| segment.depth)
     }

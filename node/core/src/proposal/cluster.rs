@@ -39,7 +39,7 @@ pub struct InitialiseCluster {
 }
 
 impl InitialiseCluster {
-    pub fn starting_cluster_version(&self) -> u16 {
+    pub(crate) fn starting_cluster_version(&self) -> u16 {
         let needed = self
             .identity
             .min_cluster_version()

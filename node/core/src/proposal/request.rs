@@ -105,7 +105,7 @@ pub struct AddComment {
 /// Publishes an approved request whose hold has expired. The leader proposes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct PublishHeld {
+pub struct PublishWaiting {
     pub request_id: RequestId,
     /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]

@@ -146,7 +146,7 @@ impl RequestSpec {
             to_version: first.to_version,
             draft: first.draft,
             more: changes.collect(),
-            terms: PublishingOptions::default(),
+            options: PublishingOptions::default(),
             expected_revision: None,
             amends: None,
             reverts: None,
@@ -183,7 +183,7 @@ impl RequestSpec {
             to_version: _,
             draft: _,
             more,
-            terms,
+            options,
             expected_revision,
             amends,
             reverts,
@@ -198,7 +198,7 @@ impl RequestSpec {
                 .as_ref()
                 .map(|_| (Feature::RecordedReverts.version(), "reverts")),
         ];
-        let features = features.into_iter().flatten().chain(terms.features());
+        let features = features.into_iter().flatten().chain(options.features());
         features
             .filter(|(version, _)| *version > 1)
             .max_by_key(|(version, _)| *version)
@@ -339,13 +339,13 @@ impl PublishRequest {
         }
     }
 
-    /// The digest that approvals bind to, which covers the changes and the terms.
+    /// The digest that approvals bind to, which covers the changes and the options.
     pub(crate) fn digest_of_changes(&self, cluster_id: &ClusterId) -> Digest {
         let contents = self
             .effective_changes()
             .map(|change| change.to_content(cluster_id, &self.namespace));
         let contents: Vec<Digest> = contents.map(|content| content_digest(&content)).collect();
-        self.terms.bind_to_digest(match contents.as_slice() {
+        self.options.bind_to_digest(match contents.as_slice() {
             [only] if !self.is_change_set() => *only,
             all => change_set_digest(all),
         })

@@ -55,7 +55,7 @@ impl GovernanceChange {
         }
     }
 
-    pub fn stamped_at(&self) -> Option<Timestamp> {
+    pub(crate) fn stamped_at(&self) -> Option<Timestamp> {
         match self {
             Self::Settings(change) => change.stamped_at,
             Self::Cluster(change) => change.stamped_at,

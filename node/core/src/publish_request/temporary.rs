@@ -26,7 +26,7 @@ pub struct TemporaryState {
     /// Why the standby change cannot be activated, or the expired change cannot be taken back.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// For an activation that was extended, its new end. Its terms keep the first duration.
+    /// For an activation that was extended, its new end. Its options keep the first duration.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub extended_until: Option<Timestamp>,
     /// For a standby change, whether it has ever lost its approval.
@@ -73,17 +73,17 @@ impl PublishRequest {
     }
 
     pub fn is_standby(&self) -> bool {
-        self.terms.standby.is_some() && self.activates().is_none()
+        self.options.standby.is_some() && self.activates().is_none()
     }
 
     /// Whether it goes ahead of other changes in a rollout.
     pub fn is_urgent(&self) -> bool {
-        self.terms.urgent || self.activates().is_some()
+        self.options.urgent || self.activates().is_some()
     }
 
     /// When a standby change can no longer be activated.
     pub fn available_until(&self) -> Option<Timestamp> {
-        Some(self.terms.available_for?.end_from(self.steps.first()?.at))
+        Some(self.options.available_for?.end_from(self.steps.first()?.at))
     }
 
     /// Returns `None` for any other request, and for a standby change that has never been approved.
@@ -104,7 +104,7 @@ impl PublishRequest {
 
     /// When the published change is or was to be taken back.
     pub fn expires_at(&self) -> Option<Timestamp> {
-        let first = self.terms.expires_after?.end_from(self.published_at()?);
+        let first = self.options.expires_after?.end_from(self.published_at()?);
         let extended = self.temporary.as_ref().and_then(|state| state.extended_until);
         Some(extended.unwrap_or(first))
     }

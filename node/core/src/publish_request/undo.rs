@@ -43,10 +43,10 @@ impl PublishRequest {
     /// When the undo window ends, with its length capped at `longest`. `None` if the request has no window or is not
     /// published. An expiring request can be undone until it expires.
     pub fn undo_deadline(&self, longest: Period) -> Option<Timestamp> {
-        if self.terms.expires_after.is_some() {
+        if self.options.expires_after.is_some() {
             return self.expires_at();
         }
-        Some(self.terms.undo_window?.min(longest).end_from(self.published_at()?))
+        Some(self.options.undo_window?.min(longest).end_from(self.published_at()?))
     }
 }
 

@@ -3,13 +3,13 @@
 //!
 //! The manifest is the `ConfigSet` as it stands in Git, and the candidates are merged pull requests that changed it.
 //! For example, `pool` is 10 and a request sets it to 30. Pull requests from 10 to 20 and from 20 to 30 cover that
-//! together. If the step to 20 was pushed directly, no reviewer saw it, and the request is not covered. `terms` are the
+//! together. If the step to 20 was pushed directly, no reviewer saw it, and the request is not covered. `options` are the
 //! publishing options and `prune`, which reviewers must have seen too.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::facts::{Manifest, ManifestChange, ManifestTerms};
+use super::facts::{Manifest, ManifestChange, ManifestOptions};
 use super::uncovered::{LastChange, Uncovered};
 use crate::digest::Digest;
 use crate::entry::Version;
@@ -38,7 +38,7 @@ pub struct Baseline {
     values: BTreeMap<ConfigKey, Digest>,
     /// The keys that the request changes or deletes, each with the state that it replaces.
     changes: BTreeMap<ConfigKey, KeyBaseline>,
-    terms: PublishingOptions,
+    options: PublishingOptions,
     submitted_at: Timestamp,
     /// Earlier pull requests are too old, were used by a published request, or predate `workflow.pullRequests`.
     merged_after: Timestamp,
@@ -93,7 +93,7 @@ impl Baseline {
         Ok(Ok(Self {
             values: values.collect(),
             changes,
-            terms: spec.terms,
+            options: spec.options,
             submitted_at,
             merged_after: namespace.pull_requests_merged_after.unwrap_or(oldest).max(oldest),
             ledger: namespace.ledger(),
@@ -117,12 +117,12 @@ impl Baseline {
         if let Some(key) = keys.find(|key| self.values.get(*key) != manifest.values.get(*key)) {
             return Some(stored_text::value_differs_from_branch(key));
         }
-        if self.normalize(manifest.terms).request != self.terms {
-            return Some(stored_text::terms_differ_from_branch());
+        if self.normalize(manifest.options).request != self.options {
+            return Some(stored_text::options_differ_from_branch());
         }
         let deleted = self.changes.keys().find(|key| !self.values.contains_key(*key));
         deleted
-            .filter(|_| !manifest.terms.prune)
+            .filter(|_| !manifest.options.prune)
             .map(stored_text::branch_does_not_prune)
     }
 
@@ -136,7 +136,7 @@ impl Baseline {
     /// Like [`Self::cover`], with an error for [`Self::explain`].
     ///
     /// There are four steps. Each changed key must lead from its live value to the requested one through pull requests.
-    /// Reviewers must have seen the terms. Whatever else those pull requests changed must still be in the manifest, or
+    /// Reviewers must have seen the options. Whatever else those pull requests changed must still be in the manifest, or
     /// have been replaced by another pull request. And none of their values may have been rejected since they were
     /// merged.
     pub fn find_coverage(&self, manifest: &Manifest, candidates: &[Candidate<'_>]) -> Result<Coverage, Uncovered> {
@@ -150,14 +150,16 @@ impl Baseline {
                 coverage.entry(index).or_default().insert(key.clone());
             }
         }
-        let terms = self.normalize(manifest.terms);
-        let has_terms = |change: &ManifestChange| self.normalize(change.terms_after) == terms;
+        let options = self.normalize(manifest.options);
+        let has_options = |change: &ManifestChange| self.normalize(change.options_after) == options;
         let mut covering = newest_first.iter().filter(|(index, _)| coverage.contains_key(index));
-        if !covering.all(|(_, (_, change))| has_terms(change)) {
-            // The reviewers of some values saw other terms, so those of the terms answer for every key.
+        if !covering.all(|(_, (_, change))| has_options(change)) {
+            // The reviewers of some values saw other options, so those of the options answer for every key.
             let mut changes = newest_first.iter().map(|(index, (_, change))| (*index, *change));
-            let last = changes.find(|(_, change)| change.terms_before != change.terms_after);
-            let (index, _) = last.filter(|(_, change)| has_terms(change)).ok_or(Uncovered::Terms)?;
+            let last = changes.find(|(_, change)| change.options_before != change.options_after);
+            let (index, _) = last
+                .filter(|(_, change)| has_options(change))
+                .ok_or(Uncovered::Options)?;
             coverage.insert(index, self.changes.keys().cloned().collect());
         }
         cover_replaced_values(manifest, &newest_first, &mut coverage)?;
@@ -215,7 +217,7 @@ impl Baseline {
                 workflow.pullRequests.files; sync the branch, correct the files"
                     .to_owned()
             }
-            (Uncovered::Terms, _) => "they were pushed directly; change them in a pull request".to_owned(),
+            (Uncovered::Options, _) => "they were pushed directly; change them in a pull request".to_owned(),
             (Uncovered::Rejected(_), _) => format!("a rejection uses up {pull}; revert it and open a new one"),
             (Uncovered::DirectPush(_), _) => format!("a direct push followed {pull}; revert the push"),
             (Uncovered::NoPullRequest(_), None) => {
@@ -259,14 +261,14 @@ impl Baseline {
         manifest: &'a Manifest,
         change: &'a ManifestChange,
     ) -> impl Iterator<Item = &'a ConfigKey> {
-        let keys = change.values.keys().filter(|_| manifest.terms.prune);
+        let keys = change.values.keys().filter(|_| manifest.options.prune);
         keys.filter(|key| !self.values.contains_key(*key) && !self.changes.contains_key(*key))
     }
 
     /// Drops a `publishAt` that had passed at submission, as admission does.
-    fn normalize(&self, mut terms: ManifestTerms) -> ManifestTerms {
-        terms.request = terms.request.without_past_schedule(self.submitted_at);
-        terms
+    fn normalize(&self, mut options: ManifestOptions) -> ManifestOptions {
+        options.request = options.request.without_past_schedule(self.submitted_at);
+        options
     }
 }
 

@@ -13,13 +13,14 @@ use crate::publish_request::PublishingOptions;
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Manifest {
     pub values: BTreeMap<ConfigKey, Digest>,
-    pub terms: ManifestTerms,
+    #[serde(rename = "terms")]
+    pub options: ManifestOptions,
 }
 
 /// Everything besides the values that decides what a manifest's request does.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct ManifestTerms {
+pub struct ManifestOptions {
     pub request: PublishingOptions,
     pub prune: bool,
 }
@@ -29,8 +30,10 @@ pub struct ManifestTerms {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ManifestChange {
     pub values: BTreeMap<ConfigKey, ValueChange>,
-    pub terms_before: ManifestTerms,
-    pub terms_after: ManifestTerms,
+    #[serde(rename = "termsBefore")]
+    pub options_before: ManifestOptions,
+    #[serde(rename = "termsAfter")]
+    pub options_after: ManifestOptions,
 }
 
 /// `None` stands for a key that the manifest does not list.
@@ -50,13 +53,13 @@ impl ManifestChange {
         });
         Self {
             values: values.collect(),
-            terms_before: before.terms,
-            terms_after: after.terms,
+            options_before: before.options,
+            options_after: after.options,
         }
     }
 
     pub fn is_empty(&self) -> bool {
-        self.values.is_empty() && self.terms_before == self.terms_after
+        self.values.is_empty() && self.options_before == self.options_after
     }
 
     pub fn digest(&self) -> Digest {

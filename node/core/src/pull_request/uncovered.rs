@@ -12,7 +12,7 @@ pub type LastChange<'a> = (u32, Timestamp, &'a ManifestChange);
 pub enum Uncovered {
     /// How the request differs from the files.
     Manifest(String),
-    Terms,
+    Options,
     /// The key has another value than its last pull request gave it.
     DirectPush(ConfigKey),
     NoPullRequest(ConfigKey),
@@ -26,7 +26,7 @@ pub enum Uncovered {
 impl Uncovered {
     pub const fn key(&self) -> Option<&ConfigKey> {
         match self {
-            Self::Manifest(_) | Self::Terms => None,
+            Self::Manifest(_) | Self::Options => None,
             Self::DirectPush(key)
             | Self::NoPullRequest(key)
             | Self::Overwritten(key)
@@ -40,7 +40,7 @@ impl fmt::Display for Uncovered {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Manifest(difference) => formatter.write_str(difference),
-            Self::Terms => {
+            Self::Options => {
                 formatter.write_str("no merged pull request has the current prune, undoWindow, autoUndo and publishAt")
             }
             Self::DirectPush(key) => write!(formatter, "{key} was changed on the branch without a pull request"),

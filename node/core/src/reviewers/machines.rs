@@ -171,7 +171,7 @@ pub(super) fn awaited_rules(
     if request.is_standby() && request.state == RequestState::Approved {
         // An activation never waits for a machine's approval. So only a dismissed approval makes a rule count again
         // here; a rule that was added later, or a machine that lost its role, does not.
-        let may_have_lost_pass = request.terms.urgent && request.steps.iter().any(|step| step.dismissed_at.is_some());
+        let may_have_lost_pass = request.options.urgent && request.steps.iter().any(|step| step.dismissed_at.is_some());
         awaited.retain(|unmet| may_have_lost_pass || has_dismissal(request, identity, &unmet.required));
     }
     awaited
@@ -212,7 +212,7 @@ pub(super) fn admins_missing_to_pass(
     identity: &Identity,
     required: &RequiredRule,
 ) -> Option<usize> {
-    if !request.terms.urgent || !required.rule.machines {
+    if !request.options.urgent || !required.rule.machines {
         return None;
     }
     let owner = lineage

@@ -45,7 +45,7 @@ impl WithheldChange {
             is_urgent: request.is_urgent(),
             temporary: match request.activates() {
                 Some(_) => Some(TemporaryKind::Activation),
-                None => request.terms.expires_after.map(|_| TemporaryKind::Expiring),
+                None => request.options.expires_after.map(|_| TemporaryKind::Expiring),
             },
             ..Self::new(request.namespace.clone(), request.published_index()?)
         })
@@ -116,7 +116,7 @@ impl WithheldChange {
     }
 
     /// Whether it lists or carries a value of `earlier`.
-    pub fn needs_change(&self, earlier: &Self) -> bool {
+    pub(crate) fn needs_change(&self, earlier: &Self) -> bool {
         self.needs
             .iter()
             .any(|(_, index)| earlier.overlaps(&self.namespace, *index, *index))

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 use super::{HeldState, Rollout, WithheldChange};
 use crate::ids::{ConfigKey, RequestId};
-use crate::safeguards::RolloutPlan;
+use crate::rollout_settings::RolloutPlan;
 
 const MAX_COVERED_CHANGES: usize = 128;
 

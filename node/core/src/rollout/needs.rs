@@ -23,7 +23,7 @@ impl Rollout {
 
     /// Finds a withheld change whose value `change` lists or carries, and that `batch` neither includes nor overwrites.
     /// An urgent change waits for none.
-    pub fn unmet_need(&self, change: &WithheldChange, batch: &BTreeSet<u64>) -> Option<&WithheldChange> {
+    pub(crate) fn unmet_need(&self, change: &WithheldChange, batch: &BTreeSet<u64>) -> Option<&WithheldChange> {
         Needs::new(self).find_unmet(change, batch)
     }
 

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 use super::{Attempt, HeldState, Rollout, WithheldChange};
 use crate::ids::Timestamp;
-use crate::safeguards::RolloutPlan;
+use crate::rollout_settings::RolloutPlan;
 
 /// Beyond this many changes, neighbours are merged, so that frequent writes cannot grow the record without bound.
 const MAX_CHANGES: usize = 64;

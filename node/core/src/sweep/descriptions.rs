@@ -12,7 +12,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::NamespaceSettings;
 use crate::outcome::Outcome;
 use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
-use crate::safeguards::SAFEGUARDS_LABEL;
+use crate::rollout_settings::SAFEGUARDS_LABEL;
 use crate::state::StateView;
 
 impl Row {

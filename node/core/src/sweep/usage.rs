@@ -7,7 +7,7 @@ use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
-use crate::safeguards::RolloutScope;
+use crate::rollout_settings::RolloutScope;
 use crate::state::StateView;
 use crate::unsettled::{History, Stack};
 
@@ -126,7 +126,7 @@ fn rollout_with_snapshots<V: StateView>(
         let is_handed_over = found
             .active_rollout()
             .is_some_and(|rollout| rollout.scope.has_config_maps());
-        if !is_handed_over && found.claim.is_some() && !found.settings.safeguards().rollouts.is_empty() {
+        if !is_handed_over && found.claim.is_some() && !found.settings.rollout_settings().rollouts.is_empty() {
             return Ok(Some(found.path.clone()));
         }
     }

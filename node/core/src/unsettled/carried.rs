@@ -116,7 +116,7 @@ impl<V: StateView> History<'_, V> {
 
 /// How much of an earlier change a value has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Carried {
+pub(crate) enum Carried {
     Nothing,
     Part,
     All,

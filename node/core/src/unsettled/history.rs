@@ -120,7 +120,7 @@ struct Row {
 /// What rules ask about the request behind a version. A request can have thousands of keys, so it is not loaded for each.
 #[derive(Clone, Copy)]
 pub(crate) struct RequestSummary {
-    pub(crate) terms: PublishingOptions,
+    pub(crate) options: PublishingOptions,
     /// Log index of its submission.
     pub(crate) submitted: Option<u64>,
     /// The end of the undo window that it was approved with.
@@ -207,10 +207,10 @@ impl<'v, V: StateView> History<'v, V> {
             return Ok(*known);
         }
         let summary = self.view.request(id)?.map(|request| RequestSummary {
-            terms: request.terms,
+            options: request.options,
             submitted: request.steps.first().map(|step| step.position.index),
             undo_deadline: request
-                .terms
+                .options
                 .undo_window
                 .and_then(|window| request.undo_deadline(window)),
         });

@@ -51,7 +51,7 @@ impl<V: StateView> History<'_, V> {
     }
 
     /// Returns what the failed version changed, or `None` if that is secret or no longer stored.
-    pub fn failed_change(
+    pub(crate) fn failed_change(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -81,16 +81,8 @@ impl ValueChange {
         Self::from_settings(&count_parts(before), &count_parts(after))
     }
 
-    pub fn carried_by(&self, later: Option<&ConfigValue>) -> Carried {
+    pub(crate) fn carried_by(&self, later: Option<&ConfigValue>) -> Carried {
         self.share_of(&count_parts(later))
-    }
-
-    /// Leaves out the lines or members that `other` carries.
-    #[must_use]
-    pub fn beyond(mut self, other: Option<&ConfigValue>) -> Self {
-        let carried: BTreeSet<_> = self.parts_in(&count_parts(other)).into_iter().cloned().collect();
-        self.parts.retain(|part, _| !carried.contains(part));
-        self
     }
 
     /// Like [`Self::from_parts`], but tells a fix from a repeat.

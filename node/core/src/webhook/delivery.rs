@@ -122,7 +122,7 @@ impl Delivery {
     pub const MAX_RESULT_BYTES: usize = 256;
     /// The backoff in seconds after each failed attempt: about three days in total, as Standard Webhooks 1.0
     /// recommends. If the attempt after the last delay fails too, the delivery is abandoned.
-    pub const RETRY_DELAYS_S: [u32; 9] = [
+    pub(crate) const RETRY_DELAYS_S: [u32; 9] = [
         5,
         5 * 60,
         30 * 60,
@@ -137,7 +137,7 @@ impl Delivery {
     /// Maximum delay that a target may request with `Retry-After`, in seconds.
     pub const MAX_RETRY_AFTER_S: u32 = 24 * 3600;
     /// The maximum jitter is the retry delay divided by this number.
-    pub const JITTER_DIVISOR: i64 = 4;
+    pub(crate) const JITTER_DIVISOR: i64 = 4;
 
     pub(super) fn new(
         namespace: &NamespacePath,

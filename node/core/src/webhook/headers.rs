@@ -13,9 +13,9 @@ use super::{WebhookError, WebhookUrl};
 pub struct WebhookHeaders(BTreeMap<String, String>);
 
 impl WebhookHeaders {
-    pub const MAX_HEADERS: usize = 16;
+    pub(crate) const MAX_HEADERS: usize = 16;
     pub const MAX_NAME_BYTES: usize = 64;
-    pub const MAX_VALUE_BYTES: usize = 1024;
+    pub(crate) const MAX_VALUE_BYTES: usize = 1024;
 
     /// Validates user-supplied headers and converts their names to lower case.
     ///

@@ -172,7 +172,7 @@ pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
         to_version: None,
         draft: None,
         more: Vec::new(),
-        terms: PublishingOptions::default(),
+        options: PublishingOptions::default(),
         expected_revision: None,
         amends: None,
         reverts: None,

@@ -8,7 +8,7 @@ use confman_core::ids::Timestamp;
 use confman_core::proposal::{Command, OpenRequest, VerifyPullRequests};
 use confman_core::publish_request::RequestSpec;
 use confman_core::pull_request::{
-    Baseline, ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestTerms, MergedPullRequest, ReviewDecision,
+    Baseline, ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestOptions, MergedPullRequest, ReviewDecision,
     Writers,
 };
 use confman_core::review_rules::PullRequestSource;
@@ -90,7 +90,7 @@ pub fn writers(names: &[&str]) -> Writers {
 #[derive(Clone, Default)]
 pub struct Files {
     pub values: BTreeMap<String, u8>,
-    pub terms: ManifestTerms,
+    pub options: ManifestOptions,
 }
 
 impl Files {
@@ -99,7 +99,7 @@ impl Files {
         let digests = values.map(|(name, number)| (key(name), value(&number.to_string()).digest()));
         Manifest {
             values: digests.collect(),
-            terms: self.terms,
+            options: self.options,
         }
     }
 
@@ -108,19 +108,19 @@ impl Files {
         let live = world.state.list_keys(&path(at), usize::MAX);
         let live = live.expect("memory is always readable");
         let pruned = live.iter().map(confman_core::ids::ConfigKey::as_str);
-        let pruned = pruned.filter(|name| self.terms.prune && !self.values.contains_key(*name));
+        let pruned = pruned.filter(|name| self.options.prune && !self.values.contains_key(*name));
         let puts = self.values.iter().map(|(name, number)| (name.as_str(), Some(*number)));
         let changes = puts.chain(pruned.map(|name| (name, None)));
         let mut specs = changes.map(|(name, number)| put_or_delete_spec(at, name, number));
         let first = specs.next().expect("a key");
-        let mut terms = self.terms.request;
-        terms.publish_at = terms.publish_at.filter(|at| *at > world.now);
+        let mut options = self.options.request;
+        options.publish_at = options.publish_at.filter(|at| *at > world.now);
         OpenRequest {
             actor: caller(who),
             namespace: path(at),
             spec: RequestSpec {
                 more: specs.filter_map(|spec| spec.changes().next()).collect(),
-                terms,
+                options,
                 ..first
             },
             resubmits: None,

@@ -100,7 +100,7 @@ impl GitWorld {
             ])
         };
         git.govern(put_namespace_command("root", NAMESPACE, settings(payments)));
-        git.branch.files.terms.request.undo_window = Some(Period::from_secs(3600));
+        git.branch.files.options.request.undo_window = Some(Period::from_secs(3600));
         git.branch.files = git.files_with([0, 0]);
         git.perform(GitAction::Sync("ada"));
         git.perform(GitAction::Approve("bob", 0));
@@ -172,7 +172,7 @@ impl GitWorld {
     fn files_with(&self, values: [u8; 2]) -> Files {
         Files {
             values: KEYS.map(str::to_owned).into_iter().zip(values).collect(),
-            terms: self.branch.files.terms,
+            options: self.branch.files.options,
         }
     }
 

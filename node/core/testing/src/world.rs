@@ -128,7 +128,7 @@ impl World {
         let is_event = |change: &Change| matches!(change, Change::AppendAudit(_));
         let events = applied.changes.iter().any(is_event);
         // A request that stays held records which freeze it waits for.
-        let stays_held = matches!(proposal.command, Command::PublishHeld(_))
+        let stays_held = matches!(proposal.command, Command::PublishWaiting(_))
             && matches!(applied.changes.as_slice(), [Change::PutRequest(request)] if request.is_held);
         // A request that waits for a person records that the teams behind it were read again.
         let is_renewal = matches!(proposal.command, Command::VerifyPullRequests(_))

@@ -58,7 +58,7 @@ fn full_queue_refuses_only_new_ordinary_changes() {
         let world = with_queue("/payments", "/payments", changes, keys);
         assert!(submit(&world, "new", |_| ()).contains(limit));
         assert_eq!(submit(&world, "r1", |_| ()), "ok", "a retry");
-        assert_eq!(submit(&world, "new", |spec| spec.terms.urgent = true), "ok");
+        assert_eq!(submit(&world, "new", |spec| spec.options.urgent = true), "ok");
         assert_eq!(submit(&world, "new", |spec| spec.key = key("k0-0")), "ok", "a fix");
         assert_eq!(submit(&world, "new", |spec| spec.amends = Some(request_id("r1"))), "ok");
         let write = |name| verdict(&world, &put_entry_command(name, "/payments", "rate", "1"));
@@ -86,17 +86,17 @@ fn standby_changes_at_their_limit_can_be_amended() {
     let mut world = payments();
     let name = Some(StandbyName::parse("off").expect("a name"));
     let mut standby = world.request("r1").expect("a request");
-    standby.terms.standby = name;
+    standby.options.standby = name;
     for number in 1..=MAX_STANDBY_CHANGES {
         if number == MAX_STANDBY_CHANGES {
-            assert_eq!(submit(&world, "new", |spec| spec.terms.standby = name), "ok");
+            assert_eq!(submit(&world, "new", |spec| spec.options.standby = name), "ok");
         }
         standby.id = request_id(&format!("s{number}"));
         world.state.commit(vec![Change::PutRequest(Box::new(standby.clone()))]);
     }
     let amend = |id| {
         submit(&world, "new", |spec| {
-            spec.terms.standby = name;
+            spec.options.standby = name;
             spec.amends = Some(request_id(id));
         })
     };

@@ -12,7 +12,7 @@ use confman_core::proposal::{
     Command, DeployedValue, MoveRollout, Precondition, PublishDeploy, RolloutStep, UpdateEntryMetadata,
 };
 use confman_core::rollout::{Batch, HeldState, Rollout};
-use confman_core::safeguards::SAFEGUARDS_LABEL;
+use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_core::verdict::Verdict;
 use confman_core::warning::Warning;
 use confman_testing::builders::{caller, key, path, put_namespace_command, result_label, settings, value, workflow};
@@ -176,10 +176,10 @@ fn world_with_stages(version: u16, later: &[Value]) -> World {
         "health": {"workloads": ["Deployment web"]}});
     let stages: Vec<_> = [&canary].into_iter().chain(later).collect();
     let mut settings = accepting(FOLDER, payments(None));
-    let safeguards = json!({"rollout": {"stages": stages}});
+    let rollout_settings = json!({"rollout": {"stages": stages}});
     settings
         .labels
-        .insert(SAFEGUARDS_LABEL.to_owned(), safeguards.to_string());
+        .insert(SAFEGUARDS_LABEL.to_owned(), rollout_settings.to_string());
     let mut world = World::created_at(version, workflow(1));
     world.add_namespace("/payments", payments(None));
     loosen(&mut world, "/payments", settings);

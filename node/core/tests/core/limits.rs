@@ -2,14 +2,16 @@
 
 use confman_core::access::Role;
 use confman_core::cluster::NEWEST_VERSION;
+use confman_core::deploy::DEPLOYS_LABEL;
 use confman_core::namespace::{Claim, NamespaceSettings, Workflow};
 use confman_core::proposal::{Command, InitialiseCluster};
-use confman_core::publish_request::{Decision, RequestSpec};
+use confman_core::publish_request::{Decision, KeyChange, Operation, RequestSpec};
+use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_core::stamp::{RequesterStatement, StampedUser};
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{
-    KEY, KEY_DAYS, declare_namespace, governance, initialise, register_key_command, result_label, seconds, settings,
-    sign, spec, stamp_key, stamped_review_command, subject, user, value, workflow,
+    KEY, KEY_DAYS, declare_namespace, governance, initialise, key, register_key_command, result_label, seconds,
+    settings, sign, spec, stamp_key, stamped_review_command, subject, user, value, workflow,
 };
 use confman_testing::world::World;
 
@@ -302,5 +304,31 @@ fn stamp_allows_200_groups_from_cluster_version_2() {
         let groups: Vec<_> = (0..count).map(|at| format!("+g{at}")).collect();
         let command = world.submission(&format!("ada{}", groups.concat()), "r1", spec("payments", "rate", "1"));
         assert_eq!(result_label(&world.apply(Command::SubmitRequest(command))), expected);
+    }
+}
+
+#[test]
+fn values_of_a_request_are_limited_to_4_mib_in_total() {
+    assert_limit(4 << 20, |bytes| {
+        let share = |part: usize| bytes / 5 + if part == 0 { bytes % 5 } else { 0 };
+        let changes = (0..5).map(|part| KeyChange {
+            key: key(&format!("part-{part}")),
+            operation: Operation::Put,
+            value: Some(ConfigValue::from_bytes(vec![0; share(part)]).expect("a value")),
+            expected_version: None,
+            to_version: None,
+            draft: None,
+        });
+        submit(|spec| *spec = RequestSpec::from_changes("payments".to_owned(), changes).expect("changes"))
+    });
+}
+
+#[test]
+fn labels_with_settings_have_limits() {
+    for (label, limit) in [(SAFEGUARDS_LABEL, 128 << 10), (DEPLOYS_LABEL, 64 << 10)] {
+        assert_limit(limit, |bytes| {
+            let padded = format!("{{{}}}", " ".repeat(bytes - 2));
+            declare(|settings| settings.labels = [(label.to_owned(), padded)].into())
+        });
     }
 }

@@ -17,7 +17,7 @@ use confman_core::proposal::{
 };
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::rollout::{Batch, Choice, Rollout, SelectedPod, direct_write_id};
-use confman_core::safeguards::SAFEGUARDS_LABEL;
+use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_testing::builders::{
     caller, governance, key, path, put_namespace_command, settings, value, webhook_target,
 };
@@ -82,7 +82,7 @@ impl Generator {
             json!({"name": "canary", "pods": {"number": 1}, "restart": restart, "health": health}),
             json!({"name": "keys", "readers": ["key:canary"], "soak": "30s", "isManual": self.chance(30)}),
         ];
-        let safeguards = json!({"rollout": {"stages": stages[..self.pick(&[1, 2])], "bake": "2m"}});
+        let rollout_settings = json!({"rollout": {"stages": stages[..self.pick(&[1, 2])], "bake": "2m"}});
         let workflow = json!({"requireApproval": false, "minApprovers": 1, "autoUndo": true,
             "defaultUndoWindow": self.pick(&["1m", "1h"]), "protectInherited": false});
         let mut settings = settings(Governance {
@@ -90,7 +90,9 @@ impl Generator {
             ..governance(&[(Role::Editor, &["ada"]), (Role::Publisher, &["bob", "carol"])])
         });
         if at == PARENT || self.chance(50) {
-            settings.labels.insert(SAFEGUARDS_LABEL.into(), safeguards.to_string());
+            settings
+                .labels
+                .insert(SAFEGUARDS_LABEL.into(), rollout_settings.to_string());
         }
         if self.world().cluster().has(Feature::Deploys) {
             settings.labels.insert(DEPLOYS_LABEL.into(), FOLDER.into());
@@ -147,7 +149,7 @@ impl Generator {
 
     fn request(&mut self, at: &str, name: &str) {
         let soon = self.runner.elapsed_seconds() + 60;
-        let terms = self.pick(
+        let options = self.pick(
             &[
                 "",
                 "auto-undo undo=1h",
@@ -166,7 +168,7 @@ impl Generator {
         };
         let result = self
             .runner
-            .execute_line(&format!("ada asks {at}/{name} {change} {terms} called=last"));
+            .execute_line(&format!("ada asks {at}/{name} {change} {options} called=last"));
         if result.starts_with("PendingReview") && self.chance(85) {
             self.runner.execute_line("bob approves last http");
         }

@@ -124,7 +124,7 @@ impl Oracle {
             | Command::RecordDelivery(_)
             | Command::RecordManagedKeys(_)
             | Command::NoteRotation(_)
-            | Command::PublishHeld(_)
+            | Command::PublishWaiting(_)
             | Command::UndoRequest(_)
             | Command::UndoRollout(_)
             | Command::UndoWrite(_)

@@ -3,7 +3,7 @@
 mod laws;
 
 use confman_core::places::Fate::{Dropped, Edited, Kept};
-use confman_core::places::{Edits, Fate, Outline};
+use confman_core::places::{Edits, Fate};
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{key, value};
 use proptest::prelude::*;
@@ -287,18 +287,24 @@ fn scalars_objects_and_deletions_have_fates() {
     }
 }
 
+/// Lists the lines of `after` at the places where it differs from `before`.
+fn edited_lines(name: &str, before: &str, after: &str) -> Vec<usize> {
+    let edits = Edits::between(&key(name), Some(&text(before)), Some(&text(after)));
+    let places: Vec<_> = edits.places().cloned().collect();
+    edits.lines_in(&text(after), &places).into_iter().collect()
+}
+
 #[test]
-fn lines_and_places_map_to_each_other() {
-    let outline = Outline::of_text(&key("a.conf"), "a {\n  allow x;\n\n  allow y;\n}");
-    assert_eq!(outline.lines_of(outline.place_of_line(2).expect("a place")), [2, 4]);
-    assert_eq!(outline.place_of_line(3), None);
+fn repeated_setting_has_all_its_lines() {
+    let file = |last: &str| format!("a {{\n  allow x;\n\n  allow {last};\n}}");
+    assert_eq!(edited_lines("a.conf", &file("y"), &file("z")), [2, 4]);
 }
 
 #[test]
 fn deep_nesting_needs_no_deep_stack() {
     for opening in ["[", "a {", "<a>", "- "] {
-        let outline = Outline::of_text(&key("a"), &(opening.repeat(50_000) + "\n"));
-        assert!(outline.place_of_line(1).is_some());
+        let file = |depth| opening.repeat(depth) + "\n";
+        assert_eq!(edited_lines("a", &file(1), &file(50_000)), [1], "{opening}");
     }
 }
 
@@ -307,12 +313,8 @@ fn continued_value_has_no_lines_of_the_gap() {
     let openings = (0..100).map(|depth| " ".repeat(depth) + "a:\n");
     let values = (1..=100).rev().map(|depth| " ".repeat(depth) + "x\n");
     let file: String = openings.chain(["\n".repeat(50_000)]).chain(values).collect();
-    let outline = Outline::of_text(&key("a.yml"), &file);
-    assert_eq!(outline.place_of_line(1_000), None);
-    assert_eq!(
-        outline.lines_of(outline.place_of_line(1).expect("a place")),
-        [1, 2, 50_199, 50_200]
-    );
+    let edited = file.replace("\n x\n", "\n y\n");
+    assert_eq!(edited_lines("a.yml", &file, &edited), [1, 2, 50_199, 50_200]);
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn refused_amendment_leaves_request_open() {
 fn only_requester_amends_approved_request() {
     let mut world = world(1);
     let mut scheduled = spec("payments", "limit", "1");
-    scheduled.terms.publish_at = Some(seconds(86_400));
+    scheduled.options.publish_at = Some(seconds(86_400));
     world.submit_spec("ada", "s1", scheduled).expect("a submission");
     world.approve("bob", "s1").expect("an approval");
     assert_refused(&mut world, "eve", amending("s1", "limit", "2"), "only user:ada");

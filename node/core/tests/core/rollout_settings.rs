@@ -4,7 +4,7 @@ use confman_core::cluster::NEWEST_VERSION;
 use confman_core::cluster_version::Feature;
 use confman_core::namespace::{NamespaceSettings, SettingsDocument};
 use confman_core::outcome::{Outcome, Rejection};
-use confman_core::safeguards::{InvalidSafeguards, SAFEGUARDS_LABEL};
+use confman_core::rollout_settings::{InvalidRolloutSettings, SAFEGUARDS_LABEL};
 use confman_testing::builders::{put_namespace_command, settings, workflow};
 use confman_testing::world::World;
 use serde_json::{Value, json};
@@ -73,7 +73,7 @@ fn stored_invalid_rules_do_not_block_other_updates() {
     }
 }
 
-fn requested(document: Value) -> Result<NamespaceSettings, InvalidSafeguards> {
+fn requested(document: Value) -> Result<NamespaceSettings, InvalidRolloutSettings> {
     let document: SettingsDocument = serde_json::from_value(document).expect("a document");
     document.into_requested()
 }
@@ -106,7 +106,7 @@ fn edited_form_of_the_rules_wins() {
         if let Some(name) = field {
             document["rollout"] = stage(name)["rollout"].take();
         }
-        let result = requested(document.clone()).map(|settings| settings.safeguards().rollout);
+        let result = requested(document.clone()).map(|settings| settings.rollout_settings().rollout);
         let found = match &result {
             Ok(rollout) => Ok(rollout.as_ref().map(|rules| rules.stages[0].name.as_str())),
             Err(error) => Err(error.field.as_str()),
@@ -118,7 +118,7 @@ fn edited_form_of_the_rules_wins() {
 #[test]
 fn safeguards_follow_a_label_that_changes_after_use() {
     let mut edited = labelled(&stage("old"));
-    let before = edited.safeguards();
+    let before = edited.rollout_settings();
     edited.labels = labelled(&stage("new")).labels;
-    assert_ne!(edited.safeguards(), before);
+    assert_ne!(edited.rollout_settings(), before);
 }

@@ -12,7 +12,7 @@ use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, FinishSweep, StartReencryption, SweepRows};
-use confman_core::safeguards::SAFEGUARDS_LABEL;
+use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_core::state::Change;
 use confman_core::sweep::{ErasureTarget, Part, RowId, Sweep};
 use confman_core::value::ConfigValue;

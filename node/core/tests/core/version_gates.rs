@@ -10,7 +10,7 @@ use confman_core::proposal::{
     Command, DecideRollout, DeployedValue, MoveRollout, PublishDeploy, PutSchema, RolloutDecision, RolloutStep,
 };
 use confman_core::publish_request::Decision;
-use confman_core::safeguards::SAFEGUARDS_LABEL;
+use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_core::schema::MAX_SCHEMA_BYTES;
 use confman_core::stamp::StampedUser;
 use confman_testing::builders::{

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_core::ids::{ConfigKey, Period, StandbyName, Timestamp};
 use confman_core::publish_request::PublishingOptions;
-use confman_core::pull_request::{Manifest, ManifestTerms};
+use confman_core::pull_request::{Manifest, ManifestOptions};
 use confman_core::value::{ConfigValue, ValueError};
 use serde_json::{Value as Json, json};
 
@@ -142,8 +142,8 @@ impl<'a> Spec<'a> {
             available_for: self.field("availableFor", "a period such as 90d", period)?,
         };
         let prune = flag("prune")?;
-        let terms = ManifestTerms { request, prune };
-        Ok(Manifest { values, terms })
+        let options = ManifestOptions { request, prune };
+        Ok(Manifest { values, options })
     }
 }
 

@@ -145,7 +145,7 @@ fn config_set_is_selected_by_name_among_documents_and_lists() {
     let text = format!("kind: Pod\nday: 2024-01-01\n---\n{}---\n{list}", values("{a: 1}"));
     let select = |text: &str, name| render_texts(&[("a.yaml", text)], Some(name)).expect("a manifest");
     assert_eq!(select(&text, "shop").values.len(), 1);
-    assert!(select(&text, "listed").terms.prune);
+    assert!(select(&text, "listed").options.prune);
     assert_eq!(select(&text, "other"), Manifest::default());
     assert_eq!(select("", "shop"), Manifest::default());
 }

@@ -8,7 +8,6 @@ use confman_core::text::truncate;
 const MAX_NAME_BYTES: usize = 200;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Conflict {
     Overlap,
     /// The line has one setting, to which both sides give a new value.

@@ -102,18 +102,6 @@ impl FileMerge {
         self.with_endings(check::apply(&lines, &marked))
     }
 
-    /// Lists what the base, our side and their side have where both give one setting a new value.
-    pub(crate) fn contested_lines(&self) -> Vec<[&str; 3]> {
-        let lines = split_lines(&self.ours);
-        let contested = self
-            .replacements
-            .iter()
-            .filter(|it| it.conflict == Some(Conflict::SameSetting));
-        contested
-            .map(|it| [it.original.as_str(), lines[it.lines.start], it.text.as_str()])
-            .collect()
-    }
-
     fn with_endings(&self, text: String) -> String {
         match &self.endings {
             Some(endings) => endings.restore(&text),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use confman_api::spring::{SpringFileFormat, SpringPropertySource};
+use confman_api::spring::SpringFileFormat;
 use serde_json::{Map, Value};
 
 use super::flatten::Properties;
-use super::{OrderedSource, override_unit};
+use super::{PropertySource, override_unit};
 use crate::flatten::Flattening;
 use crate::options::ArrayStyle;
 use crate::write::properties::escape;
@@ -14,22 +14,12 @@ use crate::write::properties::escape;
 /// Names with more elements stay flat, because nesting recurses once for each.
 const MAX_NESTING: usize = 32;
 
-/// Like [`render_ordered_file`], for sources that are sorted by name.
-pub fn render_file(sources: Vec<SpringPropertySource>, format: SpringFileFormat) -> String {
-    let convert = |sorted: SpringPropertySource| OrderedSource {
-        name: sorted.name,
-        source: sorted.source.into_iter().collect(),
-        is_file: false,
-    };
-    render_ordered_file(sources.into_iter().map(convert).collect(), format)
-}
-
 /// Renders the properties that Spring would bind from `sources`, which have the highest precedence first. They are in
 /// the order in which Spring would bind them, or sorted by name if no source is a file.
-pub fn render_ordered_file(sources: Vec<OrderedSource>, format: SpringFileFormat) -> String {
+pub fn render_file(sources: Vec<PropertySource>, format: SpringFileFormat) -> String {
     let has_file = sources.iter().any(|source| source.is_file);
     let (mut merged, mut provided) = (Properties::new(), BTreeSet::new());
-    for OrderedSource { mut source, .. } in sources {
+    for PropertySource { mut source, .. } in sources {
         source.retain(|name, _| !provided.contains(&override_unit(name)));
         provided.extend(source.keys().map(|name| override_unit(name)));
         merged.extend(source);

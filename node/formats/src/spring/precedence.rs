@@ -1,5 +1,5 @@
 //! Tells whether one key overrides a property of another for some application and profile, in the order of
-//! [`super::build_ordered_sources`].
+//! [`super::build_property_sources`].
 //!
 //! For example, the key `server.port` and the file `application.yml` can both set the port. `confman-validate` uses
 //! this to warn about the keys that would override a setting of a standby change.

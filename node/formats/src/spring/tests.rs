@@ -203,8 +203,8 @@ fn file_keeps_its_order_in_every_format_and_keys_are_sorted() {
     let target = SpringTarget::parse("shop/orders/default", false).expect("a target");
     let file = "routes:\n  reports: r\n  all: a\nhosts:\n- {z: 1, b: 2}\n";
     let layers = [layer("/shop/orders", &json!({"application.yml": file, "x": 1, "y": 2}))];
-    let sources = build_ordered_sources(&target, &layers).expect("sources");
-    let render = |format| render_ordered_file(sources.clone(), format);
+    let sources = build_property_sources(&target, &layers).expect("sources");
+    let render = |format| render_file(sources.clone(), format);
     assert_eq!(
         render(SpringFileFormat::Properties),
         "x=1\ny=2\nroutes.reports=r\nroutes.all=a\nhosts[0].z=1\nhosts[0].b=2\n"

@@ -6,7 +6,6 @@ use confman_core::ids::ConfigKey;
 use confman_core::setting_name::FOLDER_SEPARATOR;
 
 use super::{Entry, Layout, RenderError, RenderOutput, normalize_separators, to_flat_text};
-pub use crate::compat::write_dotenv::*;
 
 /// Variables that bash does not let a file set, or that have a special meaning to it.
 const RESERVED_VARIABLES: [&str; 23] = [

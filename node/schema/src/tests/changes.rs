@@ -1,11 +1,9 @@
 //! Tests which violations a change introduces, and their messages.
 
-use confman_core::ids::RequestId;
 use confman_core::schema::{MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD};
 use serde_json::{Map, Value, json};
 
-use super::super::OpenRequestChange;
-use super::{change, key, locations, object, schema_for_key_a, schema_set, schema_value};
+use super::{change, locations, object, schema_for_key_a, schema_set};
 
 #[test]
 fn required_keys_can_be_added_singly_but_not_deleted() {
@@ -138,33 +136,6 @@ fn overlong_message_and_pointer_are_truncated() {
     let violations = change(&schema, &json!({}), "a", Some(json!({ long: 1 })));
     assert!(violations[0].message.len() <= 512 && violations[0].message.ends_with('…'));
     assert!(violations[0].pointer.len() <= 512 && violations[0].pointer.ends_with('…'));
-}
-
-#[test]
-fn binding_reports_broken_live_values_and_requests() {
-    let schema = schema_set([json!({ "additionalProperties": { "type": "number" }, "required": ["a"] })]);
-    let live = object(&json!({ "old": "text", "a": 1 }));
-    let [deletes, breaks, fits] = ["r1", "r2", "r3"].map(|id| RequestId::parse(id).expect("an id"));
-    let (a, b, c) = (key("a"), key("b"), key("c"));
-    let open_change = |request, key, value: Option<Value>| OpenRequestChange {
-        request,
-        key,
-        held: value.as_ref().map(schema_value),
-    };
-    let open = [
-        open_change(&deletes, &a, None),
-        open_change(&breaks, &b, Some(json!("text"))),
-        open_change(&fits, &c, Some(json!(1))),
-    ];
-    let breakage = schema.find_breakage(&live, &open);
-    assert_eq!(locations(&breakage.live), [("/old", "type")]);
-    let requests: Vec<_> = breakage
-        .requests
-        .iter()
-        .map(|broken| (&broken.request, locations(&broken.violations)))
-        .collect();
-    let expected = [(&deletes, vec![("", "required")]), (&breaks, vec![("/b", "type")])];
-    assert_eq!(requests, expected);
 }
 
 #[test]

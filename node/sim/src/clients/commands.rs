@@ -138,7 +138,7 @@ pub(super) fn open_request((namespace, key): KeyPath, value: &str) -> Command {
             to_version: None,
             draft: None,
             more: Vec::new(),
-            terms: PublishingOptions::default(),
+            options: PublishingOptions::default(),
             expected_revision: None,
             amends: None,
             reverts: None,

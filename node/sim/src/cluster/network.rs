@@ -17,7 +17,6 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 use crate::cluster::{Cluster, Process};
-pub use crate::compat::cluster_network::*;
 use crate::model::{Member, NodeId, Snapshot, StoredState, TypeConfig, Vote};
 use crate::runtime::{self, GLOBAL_OWNER, sleep, spawn_for, timeout};
 

@@ -159,6 +159,6 @@ async fn identity_change_applies_to_next_request() {
 #[tokio::test]
 async fn operator_certificate_is_rejected_as_login() {
     let authenticator = authenticator_with(Identity::default(), []);
-    let rejected = authenticator.authenticate(&Credential::Courier).await;
-    assert_eq!(rejected, Err(LoginError::Courier));
+    let rejected = authenticator.authenticate(&Credential::Operator).await;
+    assert_eq!(rejected, Err(LoginError::Operator));
 }

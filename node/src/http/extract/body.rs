@@ -22,7 +22,6 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::context::{RequestContext, bad_parameter};
 use super::proof;
 use super::reservation::MAX_UNRESERVED_BYTES;
-pub use crate::compat::http_extract_body::*;
 
 /// How long a body may take to arrive before its request counts against the limit on waiting requests.
 const FAST_BODY_TIMEOUT: Duration = Duration::from_secs(1);
@@ -173,7 +172,7 @@ async fn read_with_deadline(
 }
 
 /// Reads a JSON body of a `confman-api` type and validates it.
-pub async fn read_request<T: DeserializeOwned + Validate<Context = ()>>(
+pub(crate) async fn read_request<T: DeserializeOwned + Validate<Context = ()>>(
     ctx: &RequestContext,
     body: Body,
 ) -> Result<T, Problem> {
@@ -189,7 +188,7 @@ pub(crate) fn decode_request<T: DeserializeOwned + Validate<Context = ()>>(
     parse_request(&to_utf8(ctx.headers(), bytes.clone())?)
 }
 
-pub fn parse_request<T: DeserializeOwned + Validate<Context = ()>>(bytes: &[u8]) -> Result<T, Problem> {
+pub(crate) fn parse_request<T: DeserializeOwned + Validate<Context = ()>>(bytes: &[u8]) -> Result<T, Problem> {
     parse_json(bytes).and_then(validate_body)
 }
 
@@ -198,7 +197,7 @@ fn validate_body<T: Validate<Context = ()>>(body: T) -> Result<T, Problem> {
 }
 
 /// Reads a JSON body of a `confman-core` type, which the state machine validates.
-pub async fn read_json<T: DeserializeOwned>(ctx: &RequestContext, body: Body) -> Result<T, Problem> {
+pub(crate) async fn read_json<T: DeserializeOwned>(ctx: &RequestContext, body: Body) -> Result<T, Problem> {
     expect_json(ctx.headers())?;
     parse_json(&to_utf8(ctx.headers(), read(ctx, body).await?)?)
 }
@@ -224,7 +223,7 @@ pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     Ok(parsed)
 }
 
-pub fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
+pub(crate) fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
     if media_type(headers).as_deref() == Some("application/json") {
         return Ok(());
     }
@@ -232,7 +231,7 @@ pub fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
 }
 
 /// Parses the body of a write as a config value, according to its media type and the `type` parameter.
-pub fn parse_value(ctx: &RequestContext, bytes: &[u8]) -> Result<ConfigValue, Problem> {
+pub(crate) fn parse_value(ctx: &RequestContext, bytes: &[u8]) -> Result<ConfigValue, Problem> {
     let headers = ctx.headers();
     let content_type = media_type(headers);
     let content_type = content_type.as_deref().unwrap_or("");
@@ -295,7 +294,7 @@ fn check_depth(bytes: &[u8]) -> Result<(), Problem> {
     Ok(())
 }
 
-pub fn invalid_value_problem(error: &ValueError) -> Problem {
+pub(crate) fn invalid_value_problem(error: &ValueError) -> Problem {
     let problem = |kind| Problem::new(kind, error.to_string()).field("value");
     match error {
         ValueError::TooLarge { .. } => problem(ProblemType::TooLarge).limit(limits::VALUE.format_value()),

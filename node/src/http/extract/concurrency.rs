@@ -9,7 +9,6 @@ use confman_api::problem::{Problem, ProblemType};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-pub use crate::compat::http_extract_concurrency::*;
 use crate::shares::{Quota, Share, Shares};
 
 /// The request slots of one port. Half are first come, first served, which is cheapest; the other half are shared
@@ -45,7 +44,7 @@ impl ConcurrencyLimiter {
         })
     }
 
-    pub fn slots_in_use(&self) -> usize {
+    pub(crate) fn slots_in_use(&self) -> usize {
         Self::HALF_CAPACITY - self.first_come.available_permits() + self.per_address.in_use()
     }
 
@@ -63,7 +62,11 @@ impl ConcurrencyLimiter {
 
 impl RequestSlot {
     /// Takes a slot for `address` within its `quota`, or fails as overloaded.
-    pub fn acquire_within(quota: Quota, limiter: &Arc<ConcurrencyLimiter>, address: IpAddr) -> Result<Self, Problem> {
+    pub(crate) fn acquire_within(
+        quota: Quota,
+        limiter: &Arc<ConcurrencyLimiter>,
+        address: IpAddr,
+    ) -> Result<Self, Problem> {
         let permit = limiter.acquire(address, quota)?;
         Ok(Self {
             limiter: Arc::clone(limiter),
@@ -78,14 +81,14 @@ impl RequestSlot {
     }
 
     /// Takes a slot again after `release`. Fails as overloaded if none is free.
-    pub fn reacquire(&self) -> Result<(), Problem> {
+    pub(crate) fn reacquire(&self) -> Result<(), Problem> {
         let permit = self.limiter.acquire(self.address, self.quota)?;
         *self.permit.lock() = Some(permit);
         Ok(())
     }
 
     /// Counts this request against the limit on waiting requests until the returned share is dropped.
-    pub fn begin_waiting(&self) -> Result<Share<IpAddr>, Problem> {
+    pub(crate) fn begin_waiting(&self) -> Result<Share<IpAddr>, Problem> {
         let share = self.limiter.waiting.take_within(self.quota, self.address, 1);
         share.ok_or_else(overloaded_problem)
     }

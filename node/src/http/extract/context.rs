@@ -19,7 +19,6 @@ use super::concurrency::RequestSlot;
 use super::reservation::BodyReservation;
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
-pub use crate::compat::http_extract_context::*;
 use crate::net::remote;
 use crate::net::serve::connections::{Connection, ParkGuard};
 use crate::raft::propose::WriteOrigin;
@@ -40,7 +39,7 @@ pub enum Caller {
     /// A caller without a credential, on a cluster that allows anonymous reads.
     Anonymous(Arc<AuthenticatedCaller>),
     /// The operator, authenticated by its client certificate.
-    Courier,
+    Operator,
 }
 
 /// Everything about an admitted request except its body.
@@ -48,9 +47,8 @@ pub struct RequestContext {
     pub route: &'static Route,
     pub caller: Caller,
     pub trace: Trace,
-    /// The request's concurrency slot, under its released name; use [`Self::slot`].
-    #[doc(hidden)]
-    pub work: Option<RequestSlot>,
+    /// The request's concurrency slot; `None` on routes that are exempt from the limit.
+    pub slot: Option<RequestSlot>,
     /// The body's share of the memory budget; `None` for reads and for the operator's requests.
     pub(crate) reservation: Option<BodyReservation>,
     head: Parts,
@@ -60,7 +58,7 @@ pub struct RequestContext {
 
 impl RequestContext {
     /// Creates the context. Rejects query parameters that are repeated or unknown to the route.
-    pub fn from_head(
+    pub(crate) fn from_head(
         route: &'static Route,
         caller: Caller,
         trace: Trace,
@@ -75,21 +73,16 @@ impl RequestContext {
             route,
             caller,
             trace,
-            work: slot,
+            slot,
             reservation: None,
             head,
             query,
         })
     }
 
-    /// The request's concurrency slot; `None` on routes that are exempt from the limit.
-    pub fn slot(&self) -> Option<&RequestSlot> {
-        self.work.as_ref()
-    }
-
     /// Releases the concurrency slot while awaiting `wait`, then reacquires it.
-    pub async fn without_slot<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
-        let Some(slot) = self.slot() else {
+    pub(crate) async fn without_slot<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
+        let Some(slot) = self.slot.as_ref() else {
             return wait.await;
         };
         slot.release();
@@ -99,7 +92,7 @@ impl RequestContext {
     }
 
     /// Like [`Self::without_slot`], for long waits, which count against the limit on waiting requests.
-    pub async fn long_wait_without_slot<T>(
+    pub(crate) async fn long_wait_without_slot<T>(
         &self,
         wait: impl Future<Output = Result<T, Problem>>,
     ) -> Result<T, Problem> {
@@ -108,8 +101,8 @@ impl RequestContext {
     }
 
     /// Counts this request against the limit on waiting requests until the guard is dropped.
-    pub fn begin_waiting(&self) -> Result<Option<Share<IpAddr>>, Problem> {
-        self.slot().map(RequestSlot::begin_waiting).transpose()
+    pub(crate) fn begin_waiting(&self) -> Result<Option<Share<IpAddr>>, Problem> {
+        self.slot.as_ref().map(RequestSlot::begin_waiting).transpose()
     }
 
     /// The request path with `%2F` and `%3A` decoded. Other escapes in a key are decoded later, by
@@ -119,7 +112,7 @@ impl RequestContext {
     }
 
     /// The same path as [`Self::path`], followed by the original query string.
-    pub fn path_and_query(&self) -> String {
+    pub(crate) fn path_and_query(&self) -> String {
         let target = self.head.uri.path_and_query();
         target.map(ToString::to_string).unwrap_or_default()
     }
@@ -132,7 +125,7 @@ impl RequestContext {
         &self.head.headers
     }
 
-    pub fn parameter(&self, name: &str) -> Option<&str> {
+    pub(crate) fn parameter(&self, name: &str) -> Option<&str> {
         let (_, value) = self.query.iter().find(|(given, _)| given == name)?;
         Some(value.as_str())
     }
@@ -143,7 +136,7 @@ impl RequestContext {
     }
 
     /// Parses a boolean query parameter, which is `false` if absent.
-    pub fn bool_parameter(&self, name: &'static str) -> Result<bool, Problem> {
+    pub(crate) fn bool_parameter(&self, name: &'static str) -> Result<bool, Problem> {
         match self.parameter(name) {
             None | Some("false") => Ok(false),
             Some("true") => Ok(true),
@@ -161,7 +154,7 @@ impl RequestContext {
     }
 
     /// Parses the `consistency` parameter, which defaults to a stale read.
-    pub fn consistency(&self) -> Result<Consistency, Problem> {
+    pub(crate) fn consistency(&self) -> Result<Consistency, Problem> {
         match self.parameter("consistency") {
             None => Ok(Consistency::Stale),
             Some(text) => Consistency::parse(text)
@@ -170,12 +163,12 @@ impl RequestContext {
     }
 
     /// Parses the `maxAge` parameter: the maximum staleness that the client accepts.
-    pub fn max_age(&self) -> Result<Option<Duration>, Problem> {
+    pub(crate) fn max_age(&self) -> Result<Option<Duration>, Problem> {
         self.duration_parameter("maxAge")
     }
 
     /// Parses the `wait` parameter: how long a long poll may wait for a change.
-    pub fn long_poll_timeout(&self) -> Result<Option<Duration>, Problem> {
+    pub(crate) fn long_poll_timeout(&self) -> Result<Option<Duration>, Problem> {
         let wait = self.duration_parameter("wait")?;
         let longest = limits::LONG_POLL_WAIT.duration();
         if wait.is_some_and(|wait| wait > longest || wait.is_zero()) {
@@ -198,7 +191,7 @@ impl RequestContext {
 
     /// Dedicates the connection to this request, so that it no longer counts against the connection limit. Returns
     /// `false` for HTTP/2, where the connection carries other requests too.
-    pub fn release_connection_slot(&self) -> bool {
+    pub(crate) fn release_connection_slot(&self) -> bool {
         if self.head.version >= Version::HTTP_2 {
             return false;
         }
@@ -210,11 +203,11 @@ impl RequestContext {
 
     /// Stops counting the connection against the connection limit until the guard is dropped. The request must already
     /// hold a watch permit, so that the watch limit bounds the connection instead.
-    pub fn park_connection(&self) -> Option<ParkGuard> {
+    pub(crate) fn park_connection(&self) -> Option<ParkGuard> {
         self.head.extensions.get::<Connection>().map(Connection::park)
     }
 
-    pub fn page_limit(&self) -> Result<usize, Problem> {
+    pub(crate) fn page_limit(&self) -> Result<usize, Problem> {
         let Some(text) = self.parameter("limit") else {
             return Ok(limits::DEFAULT_PAGE_SIZE.value);
         };
@@ -228,15 +221,15 @@ impl RequestContext {
     }
 
     /// Returns the caller for authorization checks. Fails with 401 for the operator and on unauthenticated routes.
-    pub fn authenticated(&self) -> Result<&AuthenticatedCaller, Problem> {
+    pub(crate) fn authenticated(&self) -> Result<&AuthenticatedCaller, Problem> {
         match &self.caller {
             Caller::Known(caller, _) | Caller::Anonymous(caller) => Ok(caller),
-            Caller::Anyone | Caller::Courier => Err(missing_credential()),
+            Caller::Anyone | Caller::Operator => Err(missing_credential()),
         }
     }
 
     /// Returns the actor to put in a command: the caller's login and IP address.
-    pub fn actor_with_address(&self) -> Result<Actor, Problem> {
+    pub(crate) fn actor_with_address(&self) -> Result<Actor, Problem> {
         let ip = self.head.extensions.get::<remote::RemoteAddress>();
         let actor = self.authenticated()?;
         Ok(Actor {
@@ -246,10 +239,10 @@ impl RequestContext {
     }
 
     /// Returns the credential and trace ID that accompany a write, or 401 without a credential.
-    pub fn write_origin(&self) -> Result<WriteOrigin, Problem> {
+    pub(crate) fn write_origin(&self) -> Result<WriteOrigin, Problem> {
         let credential = match &self.caller {
             Caller::Known(_, credential) => credential.clone(),
-            Caller::Courier => Credential::Courier,
+            Caller::Operator => Credential::Operator,
             Caller::Anyone | Caller::Anonymous(_) => return Err(missing_credential()),
         };
         Ok(WriteOrigin {
@@ -312,12 +305,12 @@ pub(in crate::http) fn parse_query(route: &Route, uri: &Uri) -> Result<Vec<(Stri
 }
 
 /// Builds the problem for an invalid query parameter. `reason` completes "the parameter NAME …".
-pub fn bad_parameter(name: &str, reason: &str) -> Problem {
+pub(crate) fn bad_parameter(name: &str, reason: &str) -> Problem {
     Problem::new(ProblemType::InvalidParameter, format!("the parameter {name} {reason}")).field(name)
 }
 
 /// Rejects the request if it has any of the query parameters in `names`, which do not apply to what its path names.
-pub fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> Result<(), Problem> {
+pub(crate) fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> Result<(), Problem> {
     match names.iter().find(|name| ctx.parameter(name).is_some()) {
         Some(name) => Err(bad_parameter(name, reason)),
         None => Ok(()),
@@ -335,12 +328,12 @@ pub(crate) fn missing_credential() -> Problem {
 }
 
 /// Builds the 404 that is used for both missing and unreadable resources, so that callers cannot tell them apart.
-pub fn not_found() -> Problem {
+pub(crate) fn not_found() -> Problem {
     Problem::new(ProblemType::NotFound, "the path names nothing that the caller may read")
 }
 
 /// Maps a failure to meet the requested consistency to an HTTP problem.
-pub fn read_problem(error: &ReadError) -> Problem {
+pub(crate) fn read_problem(error: &ReadError) -> Problem {
     match error {
         ReadError::NoLeader => Problem::new(ProblemType::NoLeader, error.to_string()),
         ReadError::Lagging { .. } => Problem::new(ProblemType::TooStale, error.to_string())
@@ -354,7 +347,7 @@ pub fn read_problem(error: &ReadError) -> Problem {
 }
 
 /// Maps a failed proposal to an HTTP problem.
-pub fn propose_problem(error: &ProposeError) -> Problem {
+pub(crate) fn propose_problem(error: &ProposeError) -> Problem {
     let kind = match error {
         ProposeError::NoLeader => ProblemType::NoLeader,
         ProposeError::Overloaded => ProblemType::Overloaded,
@@ -367,7 +360,7 @@ pub fn propose_problem(error: &ProposeError) -> Problem {
 
 /// Logs `error` and returns a 500 that says the state cannot be read. If the state is corrupt, the store also stops the
 /// node.
-pub fn storage_problem(error: &dyn std::error::Error) -> Problem {
+pub(crate) fn storage_problem(error: &dyn std::error::Error) -> Problem {
     tracing::error!(error = with_causes(error), "the state cannot be read");
     let detail = "the state cannot be read; the log of the node says why";
     Problem::new(ProblemType::Internal, detail)

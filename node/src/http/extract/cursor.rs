@@ -8,13 +8,12 @@ use confman_core::ids::ConfigKey;
 use sha2::{Digest as _, Sha256};
 
 use super::context::{RequestContext, bad_parameter};
-pub use crate::compat::http_extract_cursor::*;
 
 pub fn encode(ctx: &RequestContext, position: &str) -> String {
     cursor::encode(&query_fingerprint(ctx), position)
 }
 
-pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
+pub(crate) fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
     let Some(text) = ctx.parameter("cursor") else {
         return Ok(None);
     };
@@ -26,13 +25,13 @@ pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
         .ok_or_else(invalid_cursor)
 }
 
-pub fn decode_key(ctx: &RequestContext) -> Result<Option<ConfigKey>, Problem> {
+pub(crate) fn decode_key(ctx: &RequestContext) -> Result<Option<ConfigKey>, Problem> {
     let key = |text: String| ConfigKey::parse(&text).map_err(|_| invalid_cursor());
     decode(ctx)?.map(key).transpose()
 }
 
 /// Builds the problem for a cursor that is malformed or was issued for a different query.
-pub fn invalid_cursor() -> Problem {
+pub(crate) fn invalid_cursor() -> Problem {
     bad_parameter("cursor", "was not returned by this query").limit("nextCursor")
 }
 
@@ -55,7 +54,7 @@ pub(crate) fn query_fingerprint(ctx: &RequestContext) -> String {
 
 /// Returns the cursor suffix that records the log `index` of a page, so that later pages can detect changes. It is
 /// empty at cluster version 1, whose nodes cannot parse it.
-pub fn index_suffix(state: &confman_store::StateReader, index: u64) -> String {
+pub(crate) fn index_suffix(state: &confman_store::StateReader, index: u64) -> String {
     if state.cluster_version() > 1 {
         format!(" {index}")
     } else {

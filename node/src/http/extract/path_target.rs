@@ -7,16 +7,15 @@ use confman_core::ids::NamespacePath;
 
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
-pub use crate::compat::http_extract_path_target::*;
 
 /// A URL path parsed both as a namespace and as a key.
-pub struct PathTarget {
+pub(crate) struct PathTarget {
     namespace: Option<NamespacePath>,
     key: Option<KeyTarget>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ResolvedTarget<'t> {
+pub(crate) enum ResolvedTarget<'t> {
     Namespace(&'t NamespacePath),
     /// A key in a namespace that the caller can access. The key itself may not exist.
     Key(&'t KeyTarget),
@@ -24,7 +23,7 @@ pub enum ResolvedTarget<'t> {
 
 impl PathTarget {
     /// Parses the part of the path after a route's prefix.
-    pub fn parse(path: &str) -> Result<Self, Problem> {
+    pub(crate) fn parse(path: &str) -> Result<Self, Problem> {
         let namespace = target::parse_namespace(path);
         let key = if path == "/" {
             None
@@ -50,7 +49,7 @@ impl PathTarget {
 
     /// Resolves the path for `actor`. A namespace in which they may not perform `action` is treated as missing, so the
     /// path is then tried as a key. Returns `None` if neither interpretation is allowed.
-    pub fn resolve(
+    pub(crate) fn resolve(
         &self,
         namespaces: &Namespaces,
         actor: &AuthenticatedCaller,
@@ -68,7 +67,7 @@ impl PathTarget {
 
 impl ResolvedTarget<'_> {
     /// The namespace itself, or the one that contains the key.
-    pub fn namespace(&self) -> &NamespacePath {
+    pub(crate) fn namespace(&self) -> &NamespacePath {
         match self {
             Self::Namespace(namespace) => namespace,
             Self::Key(key) => &key.namespace,

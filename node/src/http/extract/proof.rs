@@ -6,12 +6,11 @@ use confman_core::login::{LoginToken, LoginTokenError, PROBLEM_FIELD, RequestHea
 use http::request::Parts;
 
 use super::context::Caller;
-pub use crate::compat::http_extract_proof::*;
 use crate::time::now;
 
 /// Checks the proof's time, method, target and headers. Call this only when the request arrives, because the proof can
 /// expire during a watch or long poll.
-pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
+pub(crate) fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
     check_login_token(caller, |token| {
         token.check_fresh(now())?;
         let target = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
@@ -20,7 +19,7 @@ pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
     })
 }
 
-pub fn check_body(caller: &Caller, body: &[u8]) -> Result<(), Problem> {
+pub(crate) fn check_body(caller: &Caller, body: &[u8]) -> Result<(), Problem> {
     check_login_token(caller, |token| token.check_body(body))
 }
 
@@ -37,6 +36,6 @@ fn check_login_token(
     LoginToken::parse(text).and_then(check).map_err(login_token_problem)
 }
 
-pub fn login_token_problem(error: LoginTokenError) -> Problem {
+pub(crate) fn login_token_problem(error: LoginTokenError) -> Problem {
     Problem::new(ProblemType::Unauthorized, error.to_string()).field(PROBLEM_FIELD)
 }

@@ -87,7 +87,7 @@ fn principal(route: &Route, notes: &RequestNotes) -> Option<String> {
     match (&notes.relayed, &notes.caller) {
         (Some(relayed), _) => Some(relayed.user.to_string()),
         (None, Some(caller)) => Some(caller.login.principal.to_string()),
-        (None, None) => (route.access == Access::Courier).then(|| Principal::operator().to_string()),
+        (None, None) => (route.access == Access::Operator).then(|| Principal::operator().to_string()),
     }
 }
 

@@ -29,7 +29,7 @@ const API_KEY_FIELD: &str = "X-API-Key";
 const BEARER_FIELD: &str = "Authorization";
 const CERTIFICATE_FIELD: &str = "client certificate";
 
-pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) -> Result<Caller, Problem> {
+pub(crate) async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) -> Result<Caller, Problem> {
     authenticate(authenticator, route, head).await.map_err(|problem| {
         // Consul has no 401, and its clients recognize only 403 as a refused token.
         if route.protocol() == Protocol::Consul && problem.kind() == Some(ProblemType::Unauthorized) {
@@ -193,7 +193,7 @@ fn login_problem(error: &LoginError) -> Problem {
         }
         LoginError::Token(_) => unauthorized(BEARER_FIELD),
         LoginError::Kubernetes(error) => proof::login_token_problem(*error),
-        LoginError::Certificate(_) | LoginError::Courier => unauthorized(CERTIFICATE_FIELD),
+        LoginError::Certificate(_) | LoginError::Operator => unauthorized(CERTIFICATE_FIELD),
         LoginError::Overloaded(_) => Problem::new(ProblemType::Overloaded, error.to_string()).retry_after(1),
         LoginError::Throttled(throttled) => Problem::new(ProblemType::RateLimited, error.to_string())
             .limit(limits::LOGIN_FAILURES.format_value())

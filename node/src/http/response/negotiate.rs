@@ -1,6 +1,5 @@
 //! Content negotiation (`Accept`) and conditional requests (`If-Match`, `If-None-Match`).
 
-pub use crate::compat::http_response_negotiate::*;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::{Representation, ViewRepresentation};
 use confman_core::digest::Digest;
@@ -10,11 +9,11 @@ use http::HeaderMap;
 use http::HeaderName;
 use http::header::{ACCEPT, IF_MATCH, IF_NONE_MATCH};
 
-pub fn select_representation(headers: &HeaderMap) -> Result<Representation, Problem> {
+pub(crate) fn select_representation(headers: &HeaderMap) -> Result<Representation, Problem> {
     select_media_type(headers, Representation::ALL, Representation::media_type)
 }
 
-pub fn select_view_representation(headers: &HeaderMap) -> Result<ViewRepresentation, Problem> {
+pub(crate) fn select_view_representation(headers: &HeaderMap) -> Result<ViewRepresentation, Problem> {
     select_media_type(headers, ViewRepresentation::ALL, ViewRepresentation::media_type)
 }
 
@@ -26,7 +25,7 @@ pub(crate) fn prefers_yaml(headers: &HeaderMap) -> bool {
 }
 
 /// Rejects a request for a binary value as plain text.
-pub fn check_representable(representation: Representation, value_type: ValueType) -> Result<(), Problem> {
+pub(crate) fn check_representable(representation: Representation, value_type: ValueType) -> Result<(), Problem> {
     match (representation, value_type) {
         (Representation::Text, ValueType::Binary) => {
             let detail = "the value is binary and has no text form";
@@ -82,7 +81,7 @@ fn strip_parameters(media_type: &str) -> &str {
 const YAML_MEDIA_TYPES: [&str; 3] = ["application/yaml", "application/x-yaml", "text/yaml"];
 
 /// Returns 406 unless the client accepts `media_type`.
-pub fn require_accepted(headers: &HeaderMap, media_type: &'static str) -> Result<(), Problem> {
+pub(crate) fn require_accepted(headers: &HeaderMap, media_type: &'static str) -> Result<(), Problem> {
     select_media_type(headers, [media_type], |only| only).map(drop)
 }
 
@@ -135,7 +134,7 @@ fn parse_thousandths(text: &str) -> u32 {
 }
 
 /// Returns `true` if `If-None-Match` matches `digest`, so that the client's copy is current.
-pub fn is_not_modified(headers: &HeaderMap, digest: &Digest) -> bool {
+pub(crate) fn is_not_modified(headers: &HeaderMap, digest: &Digest) -> bool {
     let Some(first) = headers.get(IF_NONE_MATCH) else {
         return false;
     };
@@ -152,7 +151,7 @@ pub fn is_not_modified(headers: &HeaderMap, digest: &Digest) -> bool {
 }
 
 /// Parses a write's precondition from `If-Match` or `If-None-Match` (RFC 9110, section 13.1).
-pub fn parse_precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
+pub(crate) fn parse_precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
     let invalid = |name: &'static str, limit: &'static str| {
         let detail = format!("{name} of a write must be {limit}");
         Problem::new(ProblemType::InvalidParameter, detail)
@@ -175,7 +174,7 @@ pub fn parse_precondition(headers: &HeaderMap) -> Result<Precondition, Problem> 
 }
 
 /// Parses the precondition for a resource whose `ETag` is its revision. `If-None-Match: *` yields revision 0.
-pub fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
+pub(crate) fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
     let invalid = |name: &'static str| {
         let limit = "one \"<revision>\", or If-None-Match: *";
         let problem = Problem::new(ProblemType::InvalidParameter, format!("{name} must be {limit}"));
@@ -193,7 +192,7 @@ pub fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
     }
 }
 
-pub fn format_etag(digest: &Digest) -> String {
+pub(crate) fn format_etag(digest: &Digest) -> String {
     format!("\"{digest}\"")
 }
 

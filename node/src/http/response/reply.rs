@@ -13,19 +13,18 @@ use http::{HeaderName, HeaderValue, Response, StatusCode};
 use serde::Serialize;
 
 use super::negotiate;
-pub use crate::compat::http_response_reply::*;
 use crate::raft::read::ReadPoint;
 
-pub const VERSION_HEADER: HeaderName = HeaderName::from_static("confman-version");
+pub(crate) const VERSION_HEADER: HeaderName = HeaderName::from_static("confman-version");
 /// Header with the log index that a read reflects, or at which a write was applied.
-pub const INDEX_HEADER: HeaderName = HeaderName::from_static("confman-index");
+pub(crate) const INDEX_HEADER: HeaderName = HeaderName::from_static("confman-index");
 /// Header with the time (RFC 3339) at which the value became due for rotation under its schemas.
-pub const ROTATION_DUE_HEADER: HeaderName = HeaderName::from_static("confman-rotation-due");
+pub(crate) const ROTATION_DUE_HEADER: HeaderName = HeaderName::from_static("confman-rotation-due");
 /// Header with the deprecation advice for the returned key. As in gRPC, everything but printable ASCII is
 /// percent-encoded. The `Deprecation` header of RFC 9745 does not fit, because it needs a date and schemas have none.
-pub const DEPRECATED_HEADER: HeaderName = HeaderName::from_static("confman-deprecated");
+pub(crate) const DEPRECATED_HEADER: HeaderName = HeaderName::from_static("confman-deprecated");
 /// Header with the milliseconds since this node's state was last known to be current.
-pub const AGE_HEADER: HeaderName = HeaderName::from_static("confman-age-ms");
+pub(crate) const AGE_HEADER: HeaderName = HeaderName::from_static("confman-age-ms");
 
 /// Preallocated header count; enough for a response with a value.
 const HEADER_CAPACITY: usize = 11;
@@ -33,9 +32,9 @@ const HEADER_CAPACITY: usize = 11;
 /// `Cache-Control` for reads, which are specific to the caller and may change at any time.
 const PRIVATE_NO_CACHE: HeaderValue = HeaderValue::from_static("private, no-cache");
 
-pub const JSON_CONTENT_TYPE: HeaderValue = HeaderValue::from_static("application/json");
+pub(crate) const JSON_CONTENT_TYPE: HeaderValue = HeaderValue::from_static("application/json");
 
-pub fn with_body(status: StatusCode, content_type: HeaderValue, body: Vec<u8>) -> Response<Body> {
+pub(crate) fn with_body(status: StatusCode, content_type: HeaderValue, body: Vec<u8>) -> Response<Body> {
     with_shared_body(status, content_type, body.into())
 }
 
@@ -48,13 +47,13 @@ pub(crate) fn with_shared_body(status: StatusCode, content_type: HeaderValue, bo
     response
 }
 
-pub fn not_modified() -> Response<Body> {
+pub(crate) fn not_modified() -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NOT_MODIFIED;
     response
 }
 
-pub fn json(value: &impl Serialize) -> Result<Response<Body>, Problem> {
+pub(crate) fn json(value: &impl Serialize) -> Result<Response<Body>, Problem> {
     Ok(with_body(StatusCode::OK, JSON_CONTENT_TYPE, to_json(value)?))
 }
 
@@ -72,19 +71,19 @@ pub(crate) fn to_yaml(json: &[u8]) -> Result<Vec<u8>, Problem> {
 }
 
 /// Logs and returns a 500 for an outcome that the proposed command should never produce.
-pub fn unexpected_outcome(outcome: &Outcome) -> Problem {
+pub(crate) fn unexpected_outcome(outcome: &Outcome) -> Problem {
     tracing::error!(?outcome, "the state machine answered something else than was asked");
     Problem::new(ProblemType::Internal, "the state machine answered something else")
 }
 
-pub fn set_etag(response: &mut Response<Body>, tag: String) {
+pub(crate) fn set_etag(response: &mut Response<Body>, tag: String) {
     if let Ok(tag) = HeaderValue::try_from(tag) {
         response.headers_mut().insert(ETAG, tag);
     }
 }
 
 /// Sets the `ETag`, version and `Vary` headers of a published value.
-pub fn set_value_headers(response: &mut Response<Body>, version: u64, digest: &Digest) {
+pub(crate) fn set_value_headers(response: &mut Response<Body>, version: u64, digest: &Digest) {
     set_etag(response, negotiate::format_etag(digest));
     response
         .headers_mut()
@@ -111,14 +110,14 @@ pub(crate) fn returns_secret(response: &Response<Body>) -> bool {
 }
 
 /// Forbids caching of a response.
-pub fn set_no_store(response: &mut Response<Body>) {
+pub(crate) fn set_no_store(response: &mut Response<Body>) {
     let headers = response.headers_mut();
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
 }
 
 /// Sets the index and age headers, and marks the response as private. Shared caches do not store responses to requests
 /// with `Authorization`, but would store those to requests with an API key.
-pub fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoint) {
+pub(crate) fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoint) {
     let headers = response.headers_mut();
     headers.entry(CACHE_CONTROL).or_insert(PRIVATE_NO_CACHE);
     headers.insert(INDEX_HEADER, HeaderValue::from(read_point.index));
@@ -128,13 +127,13 @@ pub fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoin
     }
 }
 
-pub fn set_rotation_due(response: &mut Response<Body>, since: Timestamp) {
+pub(crate) fn set_rotation_due(response: &mut Response<Body>, since: Timestamp) {
     if let Ok(since) = HeaderValue::try_from(since.to_string()) {
         response.headers_mut().insert(ROTATION_DUE_HEADER, since);
     }
 }
 
-pub fn set_deprecated(response: &mut Response<Body>, advice: &str) {
+pub(crate) fn set_deprecated(response: &mut Response<Body>, advice: &str) {
     let mut text = String::with_capacity(advice.len());
     for byte in advice.bytes() {
         match byte {
@@ -150,7 +149,7 @@ pub fn set_deprecated(response: &mut Response<Body>, advice: &str) {
     }
 }
 
-pub fn problem(problem: &Problem) -> Response<Body> {
+pub(crate) fn problem(problem: &Problem) -> Response<Body> {
     let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let body = serde_json::to_vec(problem).unwrap_or_default();
     let mut response = with_body(status, HeaderValue::from_static(PROBLEM_JSON), body);

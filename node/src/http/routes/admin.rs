@@ -16,7 +16,6 @@ use openraft::async_runtime::WatchReceiver as _;
 
 use super::write;
 use super::write::IncomingWrite;
-pub use crate::compat::http_routes_admin::*;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
@@ -29,7 +28,7 @@ use crate::time::log_seconds_ahead;
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the self-reported status of every member.
-pub async fn read_status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn read_status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let state = app.reader.state();
     let caller = ctx.authenticated()?;
     write::authorize(&state.namespaces(), caller, Action::Govern, &NamespacePath::root())?;
@@ -40,7 +39,7 @@ pub async fn read_status(app: &App, ctx: &RequestContext) -> Result<Response<Bod
 }
 
 /// Adds or removes one member. Returns 202 while a new member catches up; repeat the request to see its progress.
-pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     catch_up_on_roles(app, ctx).await?;
     let incoming = begin_admin_write(app, ctx, body).await?;
     let change = body::parse_request(&incoming.bytes)?;
@@ -126,7 +125,7 @@ pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Resul
         )
         .await;
 
-    if app.disk_space().is_low_locally() {
+    if app.disk_space.is_low_locally() {
         // Free space matters more than the log kept for lagging members, which can install the snapshot instead. Raft
         // never purges past the snapshot.
         let purged = app.raft.trigger().purge_log(applied).await;

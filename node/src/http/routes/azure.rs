@@ -82,7 +82,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         .transpose()?;
     let read_point = match &after {
         // The previous page came from a node that is ahead of this one.
-        Some(start) if start.changed > app.validator().applied_position().index => app.read_barrier().await?,
+        Some(start) if start.changed > app.validator.applied_position().index => app.read_barrier().await?,
         // Roles are checked afterwards, by `resolve_labels`.
         Some(_) | None => app.wait_for_consistency(ctx, |_| true).await?,
     };
@@ -108,7 +108,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let first_page_change = after.as_ref().map(|start| start.changed);
     let render = async {
         let labels = labels.clone().into_iter().zip(views.clone()).collect();
-        let secrets = app.validator().secrets().clone();
+        let secrets = app.validator.secrets().clone();
         let page = app
             .read_values(move |gate| read_page(gate, labels, &keys, after.as_ref()))
             .await?;

@@ -16,7 +16,7 @@ use crate::http::response::{listing, reply};
 use crate::tasks::backup::TakeBackupError;
 
 /// Takes a backup and responds when it is complete. The backup finishes even if the client disconnects.
-pub async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     admin::catch_up_on_roles(app, ctx).await?;
     let incoming = admin::begin_admin_write(app, ctx, body).await?;
     tracing::info!(by = %incoming.actor.principal, "taking a backup");
@@ -52,7 +52,7 @@ async fn purge_problem(app: &App, reason: String) -> Problem {
 }
 
 /// Lists the complete backups. The list is empty if no destination is configured.
-pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespaces = app.reader.state().namespaces();
     write::authorize(
         &namespaces,

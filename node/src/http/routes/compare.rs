@@ -25,7 +25,7 @@ const MAX_VERSIONS_SEARCHED: usize = 32;
 ///
 /// For a key with a temporary value, the response also says whether the key returns to the expected value afterwards.
 /// For any other key that differs, it says when that was last written.
-pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let CompareRequest { namespace, expected } = body::read_json(ctx, body).await?;
     app.read_barrier().await?;
     let compared = app.read_blocking(move |view| {

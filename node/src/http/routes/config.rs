@@ -151,7 +151,7 @@ async fn read_value(
         return Ok(response);
     };
 
-    let is_secret = app.validator().marked_keys(&target.namespace).await.is_secret(&version);
+    let is_secret = app.validator.marked_keys(&target.namespace).await.is_secret(&version);
     let version = app.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()

@@ -304,7 +304,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
         });
     }
 
-    let (query, separator, secrets) = (query.clone(), separator.to_owned(), app.validator().secrets().clone());
+    let (query, separator, secrets) = (query.clone(), separator.to_owned(), app.validator.secrets().clone());
     let render = move || {
         if query.shape == Shape::Keys {
             return Ok(RenderedView::new(
@@ -417,7 +417,7 @@ impl BlockingQuery {
     /// Whether the index is from another log, such as the Consul that the client read before, or from entries that a
     /// restore took back. A lower index in the response resets the client.
     async fn is_from_other_history(self, app: &App) -> Result<bool, Problem> {
-        let is_ahead = || self.index > app.validator().applied_position().index;
+        let is_ahead = || self.index > app.validator.applied_position().index;
         if is_ahead() {
             // It may be from a node that is ahead of this one; responding now would take the client back in time.
             app.read_barrier().await?;

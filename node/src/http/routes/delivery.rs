@@ -22,7 +22,7 @@ use confman_core::places::{Edits, Fate};
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::request_names::RequestNames;
 use confman_core::rollout::{HeldState, Rollout, WithheldChange, was_skipped, was_untested};
-use confman_core::safeguards::RolloutScope;
+use confman_core::rollout_settings::RolloutScope;
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
 use confman_core::text::is_file;

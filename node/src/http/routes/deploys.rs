@@ -50,7 +50,7 @@ pub(in crate::http) async fn find_secrets(
     stamp::check_is_for(&statement, &check)?;
 
     app.read_barrier().await?;
-    let (validator, namespace) = (app.validator().clone(), check.namespace.clone());
+    let (validator, namespace) = (app.validator.clone(), check.namespace.clone());
     let found = app.read_blocking(move |view| Ok(validator.find_secret_keys(view, &check.namespace, &check.keys)));
     match found.await? {
         Ok(keys) => reply::json(&SecretCheck { namespace, keys }),
@@ -66,7 +66,7 @@ pub(in crate::http) async fn find_secrets(
 )]
 pub(crate) async fn check(app: &App, request: DeployRequest) -> Result<DeployVerdict, Problem> {
     app.read_barrier().await?;
-    let validator = app.validator().clone();
+    let validator = app.validator.clone();
     let checked = app.read_blocking(move |view| Ok(dry_run(&validator, view, &request)));
     match checked.await? {
         Ok(warnings) => Ok(verdict::accepted(&warnings)),
@@ -89,7 +89,7 @@ pub(in crate::http) async fn publish(app: &App, ctx: &RequestContext, body: Body
     let origin = ctx.write_origin()?;
     let request: DeployRequest = body::read_json(ctx, body).await?;
     app.read_barrier().await?;
-    let validator = app.validator().clone();
+    let validator = app.validator.clone();
     let prepared = app.read_blocking(move |view| Ok(prepare(&validator, view, &request)));
     let rejection = match prepared.await? {
         Ok(Some(command)) => {

@@ -82,7 +82,7 @@ async fn find_violations(
     value: Option<&ConfigValue>,
 ) -> Result<Option<Vec<Violation>>, Problem> {
     let Some(value) = value else { return Ok(None) };
-    let (validator, value) = (app.validator().quick(), value.clone());
+    let (validator, value) = (app.validator.quick(), value.clone());
     let KeyTarget { namespace, key } = target.clone();
     let validate = move || validator.preview_violations(&namespace, &key, &value);
     match crate::http::run_blocking(validate).await? {

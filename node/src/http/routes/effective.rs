@@ -358,7 +358,7 @@ async fn has_changed_since(
     index: u64,
 ) -> Result<bool, Problem> {
     let is_lost = app.reader.state().cluster().is_some_and(|it| it.has_lost_entry(index));
-    let is_ahead = index > app.validator().applied_position().index;
+    let is_ahead = index > app.validator.applied_position().index;
     let current = select_view(app, ctx, namespace)?.adjust(current_index(app, namespace).await?);
     Ok(is_lost || is_ahead || current.changed > index)
 }
@@ -431,7 +431,7 @@ async fn load_and_render(
         return Err(view_too_large("JSON is paginated, unless it is plain").field(field));
     }
 
-    let secrets = app.validator().secrets().clone();
+    let secrets = app.validator.secrets().clone();
     let rendered = run_blocking(move || {
         // A tag must not let anyone test guesses of a secret, so a view with secrets is tagged by its masked form.
         let masked =

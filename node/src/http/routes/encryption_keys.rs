@@ -24,7 +24,7 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
     let scope = scope.map_err(|_| bad_parameter("namespace", "must be a path, such as /shop"))?;
     let read_point = write::authorize_read(app, ctx, Action::Govern, &scope).await?;
     app.reader.state().namespace(&scope).ok_or_else(not_found)?;
-    let (secrets, cluster) = (app.validator().secrets(), app.reader.state().cluster());
+    let (secrets, cluster) = (app.validator.secrets(), app.reader.state().cluster());
     let current = secrets.current_key_name();
     let items = secrets.key_names().into_iter().map(|name| EncryptionKeyView {
         current: current.as_ref() == Some(&name),
@@ -40,7 +40,7 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
         ..EncryptionKeysView::default()
     };
     // `fold` reads every table that has values, page by page, and passes each page to `count`.
-    let counter = (app.validator().clone(), scope, view);
+    let counter = (app.validator.clone(), scope, view);
     let (_, _, view) = tables::fold(app, &Table::WITH_VALUES, counter, count).await?;
     reply::json_with_freshness(read_point, &view)
 }
@@ -83,7 +83,7 @@ pub(crate) async fn reencrypt(app: &App, ctx: &RequestContext, body: Body) -> Re
     let bytes = body::read(ctx, body).await?;
     let body: ReencryptionBody = body::parse_request(&bytes)?;
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &body.namespace).await?;
-    if app.validator().secrets().current_key_name().is_none() {
+    if app.validator.secrets().current_key_name().is_none() {
         let kind = confman_api::problem::ProblemType::Conflict;
         return Err(Problem::new(kind, SecretError::NoKey.to_string()));
     }

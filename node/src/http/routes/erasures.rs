@@ -70,7 +70,7 @@ pub(crate) async fn erase(app: &App, ctx: &RequestContext, body: Body) -> Result
 /// Evaluates `command` in the state machine without storing anything, and returns what it would erase.
 async fn plan(app: &App, command: Command) -> Result<Erasure, Problem> {
     app.read_barrier().await?;
-    let validator = app.validator().clone();
+    let validator = app.validator.clone();
     validator
         .check_cluster_version(&command)
         .map_err(Problem::from_rejection)?;
@@ -136,7 +136,7 @@ pub(crate) async fn search(app: &App, ctx: &RequestContext, body: Body) -> Resul
         text,
         scope: namespace,
         caller: caller.clone(),
-        validator: app.validator().clone(),
+        validator: app.validator.clone(),
         view: ErasureSearchView::default(),
     };
     reply::json(&tables::fold(app, &Table::ALL, search, find_places).await?.view)

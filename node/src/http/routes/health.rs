@@ -8,7 +8,6 @@ use confman_api::reading::Consistency;
 use confman_api::whoami::HealthView;
 use http::{HeaderValue, Response, StatusCode};
 
-pub use crate::compat::http_routes_health::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
@@ -21,12 +20,12 @@ const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const OPENAPI_JSON: &str = include_str!("../../../api/openapi.json");
 
-pub fn liveness_probe() -> Result<Response<Body>, Problem> {
+pub(crate) fn liveness_probe() -> Result<Response<Body>, Problem> {
     health_response(StatusCode::OK, "ok", None, None)
 }
 
 /// Reports whether this node should receive requests.
-pub async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let with_quorum = match ctx.parameter("level") {
         None | Some("local") => false,
         Some("linearizable") => true,
@@ -96,7 +95,7 @@ fn health_response(
     Ok(response)
 }
 
-pub fn serve_metrics(app: &App) -> Result<Response<Body>, Problem> {
+pub(crate) fn serve_metrics(app: &App) -> Result<Response<Body>, Problem> {
     let text = app.metrics.render_for_scrape(app).map_err(|error| {
         tracing::error!(%error, "metrics cannot be written");
         Problem::new(ProblemType::Internal, "metrics cannot be written")
@@ -106,7 +105,7 @@ pub fn serve_metrics(app: &App) -> Result<Response<Body>, Problem> {
 }
 
 /// Serves the checked-in `OpenAPI` document.
-pub fn serve_openapi() -> Response<Body> {
+pub(crate) fn serve_openapi() -> Response<Body> {
     let mut response = Response::new(Body::from(OPENAPI_JSON));
     response
         .headers_mut()

@@ -32,7 +32,6 @@ use serde::Serialize;
 use super::written::written_at;
 use super::{admin, health, projection, publish_requests, write};
 use crate::auth::notes::{self, Relayed};
-pub use crate::compat::http_routes_internal::*;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, bad_parameter, propose_problem, storage_problem};
@@ -45,7 +44,7 @@ use crate::tasks::backup::TakeBackupError;
 const REQUESTS_PREFIX: &str = "/internal/v1/publish-requests/";
 
 /// Returns this node's view of the cluster.
-pub async fn read_status(app: &App) -> Result<Response<Body>, Problem> {
+pub(crate) async fn read_status(app: &App) -> Result<Response<Body>, Problem> {
     let cluster = app.reader.state().cluster();
     let purge_index = cluster.as_ref().map(|cluster| cluster.sweeps.purge_index);
     let id = cluster.map(|cluster| cluster.cluster_id.clone());
@@ -56,7 +55,7 @@ pub async fn read_status(app: &App) -> Result<Response<Body>, Problem> {
         serves_https: app.serves_https,
         purge_index,
         backup: app.backups.status(),
-        sealing_key: app.validator().secrets().current_key_name(),
+        sealing_key: app.validator.secrets().current_key_name(),
         ..node_status(&app.raft, id).await
     })
 }
@@ -74,7 +73,7 @@ pub async fn initialise(app: &App, ctx: &RequestContext, body: Body) -> Result<R
 }
 
 /// Adds or removes one member to match the `ConfmanCluster`.
-pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let change: MembershipBody = body::read_request(ctx, body).await?;
     admin::request_membership_change(app, change, &Principal::operator()).await
 }
@@ -86,7 +85,7 @@ pub async fn transfer_leader(app: &App, ctx: &RequestContext, body: Body) -> Res
 }
 
 /// Starts a backup in the background, unless one is already running. The node's status reports the result.
-pub async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
+pub(crate) async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
     let backups = app.backups.clone();
     tokio::spawn(async move {
         match backups.take().await {
@@ -97,13 +96,13 @@ pub async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
     read_status(app).await
 }
 
-pub async fn register_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn register_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let command: RegisterStampKey = body::read_json(ctx, body).await?;
     propose(app, Command::RegisterStampKey(command), origin).await
 }
 
-pub async fn retire_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn retire_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let command: RetireStampKey = body::read_json(ctx, body).await?;
     propose(app, Command::RetireStampKey(command), origin).await
@@ -115,7 +114,7 @@ pub async fn list_stamp_keys(app: &App) -> Result<Response<Body>, Problem> {
     items_response(keys.map_err(|error| storage_problem(&error))?)
 }
 
-pub async fn govern_cluster(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn govern_cluster(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let command: GovernCluster = body::read_json(ctx, body).await?;
     let stamp = &command.stamp.statement;
@@ -127,7 +126,7 @@ pub async fn govern_cluster(app: &App, ctx: &RequestContext, body: Body) -> Resu
 }
 
 /// Returns the cluster-wide governance and any pending change to it.
-pub async fn read_cluster_status(app: &App) -> Result<Response<Body>, Problem> {
+pub(crate) async fn read_cluster_status(app: &App) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
     let state = app.reader.state();
     let (Some(cluster), Some(root)) = (state.cluster(), state.namespace(&NamespacePath::root())) else {
@@ -179,7 +178,7 @@ pub async fn list_namespaces(app: &App, ctx: &RequestContext) -> Result<Response
     })
 }
 
-pub async fn release_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn release_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let command: ReleaseNamespace = body::read_json(ctx, body).await?;
     propose(app, Command::ReleaseNamespace(command), origin).await
@@ -241,7 +240,7 @@ fn object_reference(request: PublishRequest) -> Option<RequestReference> {
 }
 
 /// Returns one publish request with its review details, but without values.
-pub async fn read_publish_request(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn read_publish_request(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let id = target::parse_request_id(ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or(""))?;
     app.read_barrier().await?;
     let request = app.reader.state().get_request(&id);
@@ -257,7 +256,7 @@ pub async fn read_publish_request(app: &App, ctx: &RequestContext) -> Result<Res
 }
 
 /// Handles `{id}:review`, `{id}:withdraw` and `{id}:undo`.
-pub async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let target = ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or("").to_owned();
     let (id, action) = target.split_once(':').unwrap_or((target.as_str(), ""));

@@ -116,7 +116,7 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     listing::respond(ctx.headers(), read_point, Page::new(items.collect(), limit, next)).await
 }
 
-pub async fn revoke(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn revoke(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let name = ctx.path().strip_prefix(PREFIX).unwrap_or("");
     let record = find_key(app, name).await?;
     let incoming = write::begin(app, ctx, body, Action::Govern, &scope_namespace(&record)).await?;

@@ -121,7 +121,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     // Only the response with all settings has warnings. These need stored rows, so they are found on a blocking thread.
     let stored_warnings = if subresource == Subresource::Whole {
         let caller = actor.clone();
-        let validator = app.validator().clone();
+        let validator = app.validator.clone();
         let namespace = Arc::clone(namespace);
         app.read_blocking(move |view| warnings::on_read(view, &validator, &caller, &namespace))
             .await?
@@ -268,7 +268,7 @@ async fn respond_to_write(
 ) -> Result<Response<Body>, Problem> {
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
-    let (validator, caller) = (app.validator().clone(), ctx.authenticated()?.clone());
+    let (validator, caller) = (app.validator.clone(), ctx.authenticated()?.clone());
     let (written, index) = (path.clone(), result.index);
     let later = app.read_blocking(move |view| warnings::after_write(view, &validator, &caller, &written, index));
     warnings.extend(later.await?);

@@ -321,7 +321,7 @@ impl Collector<'_, '_> {
                 && history.can_be_served(&request)?
             {
                 // The activations of one switch in one namespace share a single item.
-                if let Some(name) = request.terms.standby.filter(|_| item.kind == NowKind::Switch) {
+                if let Some(name) = request.options.standby.filter(|_| item.kind == NowKind::Switch) {
                     let first = switches.entry((item.namespace.clone(), name.to_string()));
                     let position: usize = *first.or_insert(self.found.items.len());
                     if let Some(switch) = self.found.items.get_mut(position) {
@@ -428,7 +428,7 @@ fn is_in_manual_stage(owner: &ConfigNamespace, rollout: &Rollout) -> bool {
 }
 
 fn temporary_item(request: &PublishRequest, names: &ReadableNames<'_, '_>) -> NowItem {
-    let (kind, message) = match (request.failure(), request.terms.standby) {
+    let (kind, message) = match (request.failure(), request.options.standby) {
         (Some(failure), _) => {
             let mut refusal = format!("has expired, and cannot be taken back: {failure}");
             names.add_to(&mut refusal);

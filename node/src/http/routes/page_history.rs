@@ -97,6 +97,6 @@ impl<'a, 'v> PageHistory<'a, 'v> {
 fn switch_of(request: &PublishRequest) -> Switch {
     (
         request.namespace.clone(),
-        request.terms.standby.map(|name| name.to_string()),
+        request.options.standby.map(|name| name.to_string()),
     )
 }

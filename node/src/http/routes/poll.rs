@@ -35,7 +35,6 @@ use super::view_index::current_index;
 use super::watch::staged::StagedWatch;
 use super::watch::{acquire_permit, resolve_start};
 use crate::auth::access::{is_allowed, lineage};
-pub use crate::compat::http_routes_poll::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, read_problem, reject_parameters};
 use crate::http::response::reply;
@@ -47,7 +46,7 @@ use crate::tasks::watch::{
 };
 
 /// Returns the extra time that the request timeout must allow for a long poll.
-pub fn extra_timeout(route: &Route, uri: &Uri) -> Duration {
+pub(crate) fn extra_timeout(route: &Route, uri: &Uri) -> Duration {
     let may_wait = route.query.iter().any(|parameter| parameter.name == "wait");
     if may_wait
         && uri
@@ -69,7 +68,7 @@ pub fn extra_timeout(route: &Route, uri: &Uri) -> Duration {
 ///
 /// Returns `None` if the handler should run, because something changed or there is nothing to wait for. Returns a 304
 /// if nothing changed in time.
-pub async fn run_long_poll(
+pub(crate) async fn run_long_poll(
     app: &App,
     ctx: &RequestContext,
     waited: &mut Duration,

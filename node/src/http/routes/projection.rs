@@ -41,7 +41,6 @@ use super::collisions::sort_oldest_first_by;
 use super::effective::view_layers;
 use super::namespaces::warnings::binding_warnings;
 use crate::auth::access::lineage;
-pub use crate::compat::http_routes_projection::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, reject_parameters, storage_problem};
 use crate::http::response::reply;
@@ -84,7 +83,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         items: limits::VIEW_KEYS.value,
         bytes: limits::VIEW_BYTES.value,
     };
-    let validator = app.validator().clone();
+    let validator = app.validator.clone();
     // The closure's outer error is a storage failure, and its inner one a refusal. `None` means that `revision` is
     // outdated.
     let read = app.read_blocking(move |view| {
@@ -185,10 +184,10 @@ fn indexes_parameter(ctx: &RequestContext, name: &str) -> Result<BTreeSet<u64>, 
 }
 
 /// Returns the data for a namespace's status: counts, pending governance, webhooks, freezes and schema violations.
-pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = namespace_parameter(ctx)?;
     let read_point = app.read_barrier().await?;
-    let (validator, rotation, namespace_path) = (app.validator().clone(), app.rotation.clone(), path.clone());
+    let (validator, rotation, namespace_path) = (app.validator.clone(), app.rotation.clone(), path.clone());
     let max_count = NamespaceStatus::MAX_COUNT;
     let (keys, pending_requests, rotation_due, deploy_warnings) = app
         .read_blocking(move |view| {

@@ -50,10 +50,12 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
     let keys_of = keys_of.map_err(|_| bad_parameter("keysOf", "must be the ID of a publish request"))?;
     app.read_barrier().await?;
     let state = app.reader.state();
-    let safeguards = state.namespace(&namespace).map(|found| found.settings.safeguards());
+    let rollout_settings = state
+        .namespace(&namespace)
+        .map(|found| found.settings.rollout_settings());
     // The list names keys but has no values. The operator may also read it without a projection, if the namespace has
     // `spec.watch` or `spec.rollout`.
-    if safeguards.is_none_or(|it| it.watch.is_none() && it.rollout.is_none()) {
+    if rollout_settings.is_none_or(|it| it.watch.is_none() && it.rollout.is_none()) {
         check_operator_may_read(state, &namespace)?;
     }
     let schemas = app.load_schemas(&namespace).await?;
@@ -213,7 +215,7 @@ fn build_publication(
         withheld_keys: 0,
         keys: Vec::new(),
         deleted_keys: Vec::new(),
-        auto_undo: !is_undo && !is_activation && request.as_ref().is_some_and(|request| request.terms.auto_undo),
+        auto_undo: !is_undo && !is_activation && request.as_ref().is_some_and(|request| request.options.auto_undo),
         object: request.and_then(|request| request.object).map(|object| ObjectView {
             kubernetes_namespace: object.kubernetes_namespace,
             name: object.name,

@@ -13,12 +13,12 @@ mod attention;
 pub(super) mod carriers;
 mod command;
 mod conflicts;
-pub mod decide;
+pub(crate) mod decide;
 mod denials;
 pub(super) mod edits;
 mod impact;
-pub mod list;
-pub mod open;
+pub(crate) mod list;
+pub(crate) mod open;
 mod restore;
 pub(super) mod revert;
 pub(super) mod reverted;
@@ -123,13 +123,13 @@ pub(super) async fn find_for_read(app: &App, ctx: &RequestContext) -> Result<(Pu
 }
 
 /// Returns one request with its review details, and with the reason for each decision that the caller may not make.
-pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (request, read_point) = find_for_read(app, ctx).await?;
     let actor = ctx.authenticated()?;
     let is_kubernetes_login = matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some());
-    let (caller, position) = (actor.clone(), app.validator().applied_position());
+    let (caller, position) = (actor.clone(), app.validator.applied_position());
     // No decision is possible on a closed request that cannot be undone, so there are no refusals to explain.
-    let (request, refusals) = if request.state.is_final() && !request.terms.allows_undo() {
+    let (request, refusals) = if request.state.is_final() && !request.options.allows_undo() {
         (request, None)
     } else {
         app.read_blocking(move |view| {
@@ -202,7 +202,7 @@ pub(super) async fn view_with_review(
     loaded: PublishRequest,
     caller: Option<&AuthenticatedCaller>,
 ) -> Result<PublishRequestView, Problem> {
-    let (caller, validator) = (caller.cloned(), app.validator().clone());
+    let (caller, validator) = (caller.cloned(), app.validator.clone());
     let (review, warnings, request) = app
         .read_values(move |gate| {
             let view = gate.view;
@@ -325,7 +325,7 @@ pub(super) async fn view_after_write(
     index: u64,
 ) -> Result<PublishRequestView, Problem> {
     let mask = async |request: PublishRequest| {
-        let marked = app.validator().marked_keys(&request.namespace).await;
+        let marked = app.validator.marked_keys(&request.namespace).await;
         marked.mask_request(request)
     };
 
@@ -349,7 +349,7 @@ pub(super) async fn view_after_write(
     // `cheap_warnings` returns `None` if the work is too much for an async worker. It then moves to a blocking thread.
     let inline = app.reader.state().read(|view| {
         let may_read = |path: &NamespacePath| may_read(view, Some(caller), path);
-        app.validator().cheap_warnings(view, &request, &may_read)
+        app.validator.cheap_warnings(view, &request, &may_read)
     });
     // The simplest requests concern no other request, so their warnings need no names.
     let (warnings, request) = if let Some(warnings) = inline.map_err(|error| storage_problem(&error))? {
@@ -358,7 +358,7 @@ pub(super) async fn view_after_write(
         (Vec::new(), request)
     } else {
         let caller = caller.clone();
-        let validator = app.validator().clone();
+        let validator = app.validator.clone();
         Box::pin(app.read_blocking(move |view| {
             let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
             let names = ReadableNames::new(view, Some(&caller));

@@ -12,7 +12,6 @@ use http::{Response, StatusCode};
 
 use super::publish_requests::unreviewed::{view_after_submission, warnings_before_write};
 use super::write::{self, IncomingWrite};
-pub use crate::compat::http_routes_rollback::*;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
@@ -29,7 +28,11 @@ pub async fn roll_back(app: &App, ctx: &RequestContext, body: Body) -> Result<Re
 }
 
 /// Rolls back the key named in the body.
-pub async fn roll_back_from_body(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn roll_back_from_body(
+    app: &App,
+    ctx: &RequestContext,
+    body: Body,
+) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
     let NamedRollbackBody {
         namespace,

@@ -62,7 +62,7 @@ pub(super) async fn respond<T: Serialize>(
     if !reads_any() {
         return Err(not_found());
     }
-    let (validator, fingerprint) = (app.validator().clone(), query_fingerprint(ctx));
+    let (validator, fingerprint) = (app.validator.clone(), query_fingerprint(ctx));
     let serialize = move |view: &SnapshotView<'_>| {
         let scan = Scan {
             started: Instant::now(),

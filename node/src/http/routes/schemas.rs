@@ -22,7 +22,6 @@ use super::write::{self, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::subtree::{Subtrees, readable_bindings};
-pub use crate::compat::http_routes_schemas::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
@@ -127,7 +126,7 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
 }
 
 /// Returns a stored schema at the revision in the `revision` parameter, or at the latest one that the caller may read.
-pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let revision = match ctx.parameter("revision").map(str::parse::<u64>) {
         None => None,
@@ -161,7 +160,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 }
 
 /// Stores a new revision. Storing the same text again returns the same revision.
-pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected_revision = negotiate::expected_revision(ctx.headers())?;
     let incoming = begin_as_owner(app, ctx, body, &path).await?;
@@ -213,6 +212,6 @@ fn load_owner(app: &App, path: &NamespacePath) -> Result<NamespacePath, Problem>
     owner.map_err(|error| storage_problem(&error))
 }
 
-pub fn set_revision_etag(response: &mut Response<Body>, revision: u64) {
+pub(crate) fn set_revision_etag(response: &mut Response<Body>, revision: u64) {
     reply::set_etag(response, format!("\"{revision}\""));
 }

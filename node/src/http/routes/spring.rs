@@ -10,17 +10,14 @@ use std::collections::BTreeSet;
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::RouteId;
-use confman_api::spring::{SpringFileFormat, SpringTarget};
+use confman_api::spring::{SpringEnvironment, SpringFileFormat, SpringTarget};
 use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
-use confman_formats::spring::{
-    Layer, LayerKey, OrderedSource, SpringError, build_ordered_sources, render_ordered_file,
-};
+use confman_formats::spring::{Layer, LayerKey, SpringError, build_property_sources, render_file};
 use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::{HeaderValue, Response};
-use serde::Serialize;
 
 use super::adapter;
 use super::view_index::{current_revision, view_revision};
@@ -38,17 +35,6 @@ use crate::validate::Gate;
 
 /// What a path asks for: a target, and the format if it names a file.
 type Reading = (SpringTarget, Option<SpringFileFormat>);
-
-/// Serializes like a [`confman_api::spring::SpringEnvironment`], whose sources cannot keep the order of a file.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct OrderedEnvironment {
-    name: String,
-    profiles: Vec<String>,
-    label: Option<String>,
-    version: String,
-    property_sources: Vec<OrderedSource>,
-}
 
 /// The ways to read a path. In a file name, any hyphen could be the one before the profiles.
 struct Readings {
@@ -169,7 +155,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
     // This runs only if the cache has no response.
     let render = async {
-        let (sources, secrets) = (sources.clone(), app.validator().secrets().clone());
+        let (sources, secrets) = (sources.clone(), app.validator.secrets().clone());
         let contents = app.read_values(move |gate| read_sources(gate, sources)).await?;
         let contents = contents.ok_or_else(|| SpringError::TooLarge.to_problem())?;
         let keys = contents.sources.iter().flat_map(|(_, keys)| keys);
@@ -422,11 +408,11 @@ fn render(
         });
     }
 
-    let property_sources = build_ordered_sources(&target, &layers).map_err(|error| error.to_problem())?;
+    let property_sources = build_property_sources(&target, &layers).map_err(|error| error.to_problem())?;
     let body = match format {
-        Some(format) => render_ordered_file(property_sources, format).into_bytes(),
-        None => reply::to_json(&OrderedEnvironment {
-            property_sources,
+        Some(format) => render_file(property_sources, format).into_bytes(),
+        None => reply::to_json(&SpringEnvironment {
+            property_sources: property_sources.into_iter().map(Into::into).collect(),
             name: target.name,
             profiles: target.profiles,
             label: target.label,

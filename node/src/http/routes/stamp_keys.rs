@@ -17,7 +17,7 @@ use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::listing;
 
-pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let read_point = write::authorize_read(app, ctx, Action::Govern, &NamespacePath::root()).await?;
     let keys = app.reader.state().read(|view| view.list_stamp_keys());
     let keys = keys.map_err(|error| storage_problem(&error))?;
@@ -25,7 +25,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 }
 
 /// Returns 200 if the same key is already registered, or 202 with a request that another root admin must approve.
-pub async fn add(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn add(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let incoming = write::begin(app, ctx, body, Action::Govern, &NamespacePath::root()).await?;
     body::expect_json(ctx.headers())?;
     let key: StampKey = body::parse_json(&incoming.bytes)?;

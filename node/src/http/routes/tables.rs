@@ -19,7 +19,7 @@ pub(super) async fn fold<T: Send + 'static>(
     for table in tables {
         let mut after = None;
         loop {
-            let _permit = app.audit_permits().acquire().await;
+            let _permit = app.audit_permits.acquire().await;
             let read = move |view: &SnapshotView<'_>, rows| visit(view, rows, &mut result).map(|()| result);
             let page = read_page(app.reader.state(), (*table, after), read).await;
             (result, after) = page.map_err(|error| storage_problem(&error))?;

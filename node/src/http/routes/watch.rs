@@ -18,7 +18,6 @@ use http_body_util::BodyExt as _;
 use self::staged::StagedWatch;
 use self::stream::{EventStream, StreamRecipient};
 use crate::auth::access::is_allowed;
-pub use crate::compat::http_routes_watch::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::negotiate;
@@ -68,7 +67,7 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let staged = StagedWatch::new(Application::of_request(app, ctx), filter, start.position().index);
     let watcher = app.feed.watch(permit, scope, staged.feed_filter(), start.position());
     // The stream asks the validator which values are secret. Without one, it sends no values.
-    let validator = values.then(|| Box::new(app.validator().clone()));
+    let validator = values.then(|| Box::new(app.validator.clone()));
     let stream = EventStream::new(
         watcher,
         staged,
@@ -95,7 +94,7 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
 /// Opens the operator's stream of all events, so that it can update statuses without polling. The stream carries no
 /// values.
-pub async fn open_for_operator(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn open_for_operator(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let scope = WatchScope {
         namespace: NamespacePath::root(),
         recursive: true,

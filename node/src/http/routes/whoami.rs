@@ -68,7 +68,7 @@ fn credential_kind(caller: &Caller) -> CredentialKind {
         Caller::Known(_, Credential::ApiKey(_)) => CredentialKind::ApiKey,
         Caller::Known(_, Credential::Bearer(_)) => CredentialKind::BearerToken,
         Caller::Known(_, Credential::ClientCertificate(_)) => CredentialKind::ClientCertificate,
-        Caller::Known(_, Credential::Courier) | Caller::Courier => CredentialKind::Courier,
+        Caller::Known(_, Credential::Operator) | Caller::Operator => CredentialKind::Operator,
         Caller::Anonymous(_) | Caller::Anyone => CredentialKind::Nothing,
     }
 }

@@ -27,7 +27,6 @@ use serde::Serialize;
 
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
-pub use crate::compat::http_routes_write::*;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found, propose_problem, storage_problem};
@@ -51,7 +50,7 @@ pub struct IncomingWrite {
 impl IncomingWrite {
     /// Drops the idempotency key, so that the result is not stored and a retry counts as a new request.
     #[must_use]
-    pub fn without_idempotency(mut self) -> Self {
+    pub(crate) fn without_idempotency(mut self) -> Self {
         self.origin.idempotency = None;
         self
     }
@@ -164,7 +163,7 @@ fn accept_body(ctx: &RequestContext, bytes: Bytes, replay: Option<PossibleRetry>
 }
 
 /// Waits for the requested read consistency, then authorizes `action` against that state.
-pub async fn authorize_read(
+pub(crate) async fn authorize_read(
     app: &App,
     ctx: &RequestContext,
     action: Action,
@@ -181,7 +180,7 @@ pub async fn authorize_read(
 
 /// Checks that the caller's roles and credential scope allow `action` in `namespace`. Returns 404 rather than 403 if
 /// they may not even read it.
-pub fn authorize(
+pub(crate) fn authorize(
     namespaces: &Namespaces,
     caller: &AuthenticatedCaller,
     action: Action,
@@ -237,7 +236,7 @@ pub async fn propose(app: &App, incoming: IncomingWrite, command: Command) -> Re
 }
 
 /// Builds the 202 response for a governance change that awaits approval.
-pub fn pending_response(result: AcceptedWrite) -> Result<Response<Body>, Problem> {
+pub(crate) fn pending_response(result: AcceptedWrite) -> Result<Response<Body>, Problem> {
     pending_response_with(result, Vec::new())
 }
 
@@ -261,13 +260,13 @@ pub(super) async fn compute_warnings(
     value: Option<&ConfigValue>,
 ) -> Result<Vec<Warning>, Problem> {
     let is_possible = app
-        .validator()
+        .validator
         .may_warn_about_write(&target.namespace, &target.key, value);
     if !is_possible.map_err(|error| storage_problem(&error))? {
         return Ok(Vec::new());
     }
     let value = value.cloned();
-    let (validator, target, caller) = (app.validator().clone(), target.clone(), ctx.authenticated()?.clone());
+    let (validator, target, caller) = (app.validator.clone(), target.clone(), ctx.authenticated()?.clone());
     app.read_blocking(move |view| {
         let may_read = |path: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, path);
         let edit = Edit::single_value(&target.key, value.as_ref());
@@ -279,7 +278,7 @@ pub(super) async fn compute_warnings(
     .await
 }
 
-pub fn written_view(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Problem> {
+pub(crate) fn written_view(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Problem> {
     let KeyTarget { namespace, key } = target;
     let Outcome::EntryWritten {
         version,
@@ -300,7 +299,7 @@ pub fn written_view(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView,
 }
 
 /// Builds a JSON response with the write's log index in `Confman-Index`.
-pub fn json_response(status: StatusCode, body: &impl Serialize, index: u64) -> Result<Response<Body>, Problem> {
+pub(crate) fn json_response(status: StatusCode, body: &impl Serialize, index: u64) -> Result<Response<Body>, Problem> {
     let mut response = reply::json(body)?;
     *response.status_mut() = status;
     response
@@ -310,7 +309,7 @@ pub fn json_response(status: StatusCode, body: &impl Serialize, index: u64) -> R
 }
 
 /// Builds a 204 response with the write's log index in `Confman-Index`.
-pub fn empty_response(index: u64) -> Response<Body> {
+pub(crate) fn empty_response(index: u64) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NO_CONTENT;
     response

@@ -17,7 +17,6 @@ use tokio::task::AbortHandle;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-pub use crate::compat::net_serve_connections::*;
 use crate::shares::{Quota, Share, Shares};
 
 /// How many connections a port keeps open, not counting those that carry watches.
@@ -136,7 +135,7 @@ impl Disconnector {
 
 /// A handle to one connection's state, shared by its task and its requests. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Connection(Arc<Inner>);
+pub(crate) struct Connection(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
@@ -189,18 +188,18 @@ impl Connection {
     }
 
     /// Returns `true` if no slot was free when the connection was accepted. It then serves only probes.
-    pub fn is_over_limit(&self) -> bool {
+    pub(crate) fn is_over_limit(&self) -> bool {
         self.0.is_over_limit
     }
 
     /// Stops counting this connection against the port's limit.
-    pub fn release_slot(&self) {
+    pub(crate) fn release_slot(&self) {
         self.0.slot.lock().share = None;
     }
 
     /// Releases the connection's slot while it carries a watch, because the watch limit bounds such connections
     /// instead.
-    pub fn park(&self) -> ParkGuard {
+    pub(crate) fn park(&self) -> ParkGuard {
         let mut slot = self.0.slot.lock();
         (slot.share, slot.reserved) = (None, None);
         slot.watches += 1;
@@ -227,11 +226,11 @@ impl Connection {
     }
 
     /// Whether `address` is a proxy at the other end of this connection, and so represents many clients.
-    pub fn is_proxy(&self, address: IpAddr) -> bool {
+    pub(crate) fn is_proxy(&self, address: IpAddr) -> bool {
         self.0.peer.is_proxy && self.0.peer.address == address
     }
 
-    pub fn connection_limit(&self) -> Limit {
+    pub(crate) fn connection_limit(&self) -> Limit {
         Limit {
             value: self.0.pool.limits.total,
             ..limits::CONNECTIONS
@@ -265,7 +264,7 @@ impl Connection {
 
 /// Marks a watch as active on a connection. When the last guard is dropped, the connection needs a slot again.
 #[derive(Debug)]
-pub struct ParkGuard(Connection);
+pub(crate) struct ParkGuard(Connection);
 
 impl Drop for ParkGuard {
     fn drop(&mut self) {

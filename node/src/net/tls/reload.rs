@@ -52,7 +52,7 @@ impl NodeCertificate {
 
     /// Reloads the certificate when its files change, until `stop` is cancelled. If the files are invalid, logs the
     /// error and keeps the previous certificate.
-    pub async fn reload_periodically(self, metrics: Metrics, stop: CancellationToken) {
+    pub(crate) async fn reload_periodically(self, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
             let tls = NodeTls::new(material, &self.cluster_id)?;
             let (client, peer, internal) = (
@@ -71,7 +71,7 @@ impl NodeCertificate {
 }
 
 /// The public port's certificate, and the reloadable TLS configuration built from it.
-pub struct PublicCertificate {
+pub(crate) struct PublicCertificate {
     dir: PathBuf,
     client_ca: Arc<ClientCa>,
     material: TlsMaterial,
@@ -83,7 +83,7 @@ impl PublicCertificate {
     ///
     /// # Errors
     /// Fails if a file is missing or not PEM, or if the key does not match the certificate.
-    pub fn load(dir: PathBuf, client_ca: Arc<ClientCa>) -> Result<Self, TlsError> {
+    pub(crate) fn load(dir: PathBuf, client_ca: Arc<ClientCa>) -> Result<Self, TlsError> {
         let material = TlsMaterial::read_pair(&dir, "tls")?;
         let server = make_reloadable(public_server_config(&material, Arc::clone(&client_ca))?);
         Ok(Self {
@@ -92,10 +92,6 @@ impl PublicCertificate {
             material,
             server,
         })
-    }
-
-    pub async fn reload_periodically(self, metrics: Metrics, stop: CancellationToken) {
-        self.reload_for_port("http", metrics, stop).await;
     }
 
     /// `port` labels the certificate's metrics.
@@ -172,7 +168,7 @@ mod tests {
         let public = PublicCertificate::load(dir.path().to_owned(), Arc::default()).expect("it can be used");
         let (metrics, stop) = (Metrics::default(), CancellationToken::new());
         stop.cancel();
-        public.reload_periodically(metrics.clone(), stop).await;
+        public.reload_for_port("http", metrics.clone(), stop).await;
         let text = metrics.render_recorded();
         let expected = "confman_tls_certificate_end_timestamp_seconds{port=\"http\"} 1893456000\n";
         assert!(text.contains(expected), "{text}");

@@ -35,7 +35,7 @@ pub enum MembershipOutcome {
 
 impl MembershipResponse {
     /// Encodes the result of a membership change.
-    pub fn from_outcome(outcome: MembershipOutcome) -> Self {
+    pub(crate) fn from_outcome(outcome: MembershipOutcome) -> Self {
         let (state, node_id) = match outcome {
             MembershipOutcome::Learner(id) => (MembershipState::Learner, id),
             MembershipOutcome::Voter(id) => (MembershipState::Voter, id),
@@ -49,7 +49,7 @@ impl MembershipResponse {
     }
 
     /// Decodes the result. Fails on an unknown state, which means that the leader runs a newer version.
-    pub fn into_outcome(self) -> Result<MembershipOutcome, MembershipError> {
+    pub(crate) fn into_outcome(self) -> Result<MembershipOutcome, MembershipError> {
         match self.state() {
             MembershipState::Learner => Ok(MembershipOutcome::Learner(self.node_id)),
             MembershipState::Voter => Ok(MembershipOutcome::Voter(self.node_id)),

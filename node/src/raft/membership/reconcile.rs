@@ -15,7 +15,7 @@ use crate::raft::wire::HelloResponse;
 
 impl MembershipManager {
     /// Reconciles the membership while this node leads, until `stop` is cancelled.
-    pub async fn run_reconciler(self, leading: watch::Receiver<bool>, stop: CancellationToken) {
+    pub(crate) async fn run_reconciler(self, leading: watch::Receiver<bool>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(RECONCILE_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {

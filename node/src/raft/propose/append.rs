@@ -80,7 +80,7 @@ impl Proposer {
             };
             let task = tokio::task::spawn_blocking(move || {
                 let _permit = permit;
-                let validator = self.inner.checks.validator();
+                let validator = &self.inner.checks.validator;
                 let prepared = large_work::with_write_priority(|| self.prepare_proposal(validator, &mut proposal));
                 prepared.map(|()| self.inner.group_commit.submit(EncodedProposal::encode(&proposal)))
             });
@@ -99,7 +99,7 @@ impl Proposer {
     fn prepare_proposal(&self, validator: &Validator, proposal: &mut Proposal) -> Result<(), PrepareError> {
         let checks = &self.inner.checks;
         let fail = |result| Err(PrepareError::Failed(result));
-        if checks.disk_space().is_low() {
+        if checks.disk_space.is_low() {
             return fail(WriteAttempt::StorageFull);
         }
         if is_disk_behind(&checks.stats) {

@@ -31,13 +31,13 @@ impl ForwardItem {
             Credential::ClientCertificate(chain) => {
                 item.certificates = chain.iter().map(|certificate| certificate.as_ref().to_vec()).collect();
             }
-            Credential::Courier => {}
+            Credential::Operator => {}
         }
         item
     }
 
     /// The credential that the original caller authenticated with.
-    pub fn credential(&self) -> Credential {
+    pub(crate) fn credential(&self) -> Credential {
         if let Some(text) = &self.api_key {
             return Credential::ApiKey(text.as_str().into());
         }
@@ -45,7 +45,7 @@ impl ForwardItem {
             return Credential::Bearer(text.as_str().into());
         }
         if self.certificates.is_empty() {
-            return Credential::Courier;
+            return Credential::Operator;
         }
         let chain = self.certificates.iter().cloned().map(CertificateDer::from);
         Credential::ClientCertificate(chain.collect())

@@ -7,7 +7,7 @@ use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic::{Request, Status};
 
 /// Version of the peer protocol. Requests with any other version are rejected.
-pub const PROTOCOL_VERSION: u32 = 1;
+pub(crate) const PROTOCOL_VERSION: u32 = 1;
 
 const PROTOCOL_HEADER: &str = "confman-protocol";
 const CLUSTER_HEADER: &str = "confman-cluster";
@@ -56,7 +56,7 @@ impl tonic::service::Interceptor for CallHeaders {
 
 /// Server interceptor that rejects requests for another cluster, node or protocol version before decoding the body.
 #[derive(Clone, Debug)]
-pub struct CheckHeaders {
+pub(crate) struct CheckHeaders {
     local_peer: LocalPeer,
     /// Skips the recipient check. Set for the bootstrap service, whose callers do not know this node's ID yet.
     any_target: bool,
@@ -64,7 +64,7 @@ pub struct CheckHeaders {
 
 impl CheckHeaders {
     /// Accepts only requests addressed to this node's ID.
-    pub fn exact(local_peer: LocalPeer) -> Self {
+    pub(crate) fn exact(local_peer: LocalPeer) -> Self {
         Self {
             local_peer,
             any_target: false,
@@ -72,7 +72,7 @@ impl CheckHeaders {
     }
 
     /// Accepts any recipient ID, for the request that discovers this node's ID.
-    pub fn any_target(local_peer: LocalPeer) -> Self {
+    pub(crate) fn any_target(local_peer: LocalPeer) -> Self {
         Self {
             local_peer,
             any_target: true,
@@ -108,7 +108,7 @@ impl tonic::service::Interceptor for CheckHeaders {
 }
 
 /// Returns the sender's node ID from headers that `CheckHeaders` has accepted.
-pub fn sender_id(metadata: &MetadataMap) -> Option<NodeId> {
+pub(crate) fn sender_id(metadata: &MetadataMap) -> Option<NodeId> {
     required_header(metadata, FROM_HEADER).ok()?.parse().ok()
 }
 

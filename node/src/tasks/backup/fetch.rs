@@ -11,11 +11,10 @@ use confman_store::{SnapshotDir, SnapshotError};
 use super::destination::{Destination, DestinationError};
 use super::manifest::{self, BackupManifest};
 use super::{LOG_FILE, SNAPSHOT_DIR};
-pub use crate::compat::tasks_backup_fetch::*;
 
 /// Selects the backup to restore from.
 #[derive(Clone, Debug, Default)]
-pub struct BackupSelector {
+pub(crate) struct BackupSelector {
     /// The cluster whose backups are searched. Required if the destination holds several clusters and `name` is `None`.
     pub cluster_id: Option<ClusterId>,
     /// The backup's name; `None` selects the newest matching backup.
@@ -33,7 +32,7 @@ impl BackupSelector {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub enum FetchError {
+pub(crate) enum FetchError {
     #[error(transparent)]
     Destination(#[from] DestinationError),
     #[error("there is no such backup; there are: {there}")]
@@ -74,8 +73,7 @@ pub enum FetchError {
 
 /// A backup that has been downloaded and verified.
 #[derive(Debug)]
-pub struct FetchedBackup {
-    pub manifest: BackupManifest,
+pub(crate) struct FetchedBackup {
     /// `None` if the node had no snapshot when the backup was taken.
     pub snapshot: Option<SnapshotDir>,
     log: PathBuf,
@@ -83,7 +81,7 @@ pub struct FetchedBackup {
 
 impl FetchedBackup {
     /// Reads the backup's log entries.
-    pub fn entries(
+    pub(crate) fn entries(
         &self,
     ) -> Result<impl Iterator<Item = Result<confman_store::types::Entry, BackupError>> + use<>, BackupError> {
         read_entries(&self.log)
@@ -94,7 +92,7 @@ impl FetchedBackup {
 ///
 /// # Errors
 /// Fails if no backup matches, the cluster is ambiguous or the backup's format is too new.
-pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<BackupManifest, FetchError> {
+pub(crate) async fn find(source: &Destination, selector: &BackupSelector) -> Result<BackupManifest, FetchError> {
     let backups = manifest::list(source, selector.cluster_id.as_ref()).await?;
     let clusters = describe_clusters(&backups);
     if clusters.len() > 1 && selector.name.is_none() {
@@ -143,7 +141,11 @@ fn describe_clusters(backups: &[BackupManifest]) -> Vec<String> {
 }
 
 /// Downloads `backup` into the directory `to`, and verifies each file's SHA-256.
-pub async fn fetch(source: &Destination, backup: BackupManifest, to: &Path) -> Result<FetchedBackup, FetchError> {
+pub(crate) async fn fetch(
+    source: &Destination,
+    backup: &BackupManifest,
+    to: &Path,
+) -> Result<FetchedBackup, FetchError> {
     for file in &backup.files {
         let found = source
             .get_file(&backup.file_path(&file.name), &to.join(&file.name))
@@ -159,7 +161,6 @@ pub async fn fetch(source: &Destination, backup: BackupManifest, to: &Path) -> R
     let dir = to.join(SNAPSHOT_DIR);
     let snapshot = dir.exists().then(|| SnapshotDir::load(&dir)).transpose()?;
     Ok(FetchedBackup {
-        manifest: backup,
         snapshot,
         log: to.join(LOG_FILE),
     })

@@ -12,7 +12,7 @@ pub(super) const FILE_NAME: &str = "backup.json";
 /// The contents of `backup.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct BackupManifest {
+pub(crate) struct BackupManifest {
     /// Format version; restoring a newer format fails. Future formats must keep the current fields, or an old binary
     /// would skip the unparsable manifest and restore an older backup instead.
     pub format: u32,
@@ -34,7 +34,7 @@ pub struct BackupManifest {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct FileRecord {
+pub(crate) struct FileRecord {
     /// `/`-separated path relative to the backup's directory.
     pub name: String,
     pub bytes: u64,
@@ -43,7 +43,7 @@ pub struct FileRecord {
 }
 
 impl BackupManifest {
-    pub const FORMAT: u32 = 1;
+    pub(crate) const FORMAT: u32 = 1;
 
     /// Returns the path of this backup's file `name`, relative to the destination.
     pub(super) fn file_path(&self, name: &str) -> String {

@@ -341,9 +341,9 @@ impl Repository<'_> {
         let (writers, activity) = if self.is_by_content {
             // The pull request's own events name those who pushed, whether or not they changed a value.
             history.pushers.clear();
-            // Each changed key is traced separately. `None` stands for the publishing options, or `terms`.
+            // Each changed key is traced separately. `None` stands for the publishing options.
             let mut parts: BTreeSet<_> = change.diff.values.keys().cloned().map(Some).collect();
-            parts.extend((change.diff.terms_before != change.diff.terms_after).then_some(None));
+            parts.extend((change.diff.options_before != change.diff.options_after).then_some(None));
             let subject = Subject {
                 parts: &parts,
                 last,

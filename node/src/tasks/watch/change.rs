@@ -39,7 +39,7 @@ impl Change {
     ///
     /// # Panics
     /// Never: serializing a change to memory cannot fail.
-    pub fn from_event(event: &AuditEvent) -> Self {
+    pub(crate) fn from_event(event: &AuditEvent) -> Self {
         let (at, view) = (audit_position(event), ChangeView::from_event(event));
         let kind = ChangeKind::from_action(event.action);
         let is_comment = event.action == AuditAction::RequestCommented;
@@ -73,11 +73,11 @@ impl Change {
     }
 
     /// Returns the serialized event, without the value or the actor.
-    pub fn frame(&self) -> Bytes {
+    pub(crate) fn frame(&self) -> Bytes {
         self.frame.clone()
     }
 
-    pub fn frame_with_actor(&self) -> Bytes {
+    pub(crate) fn frame_with_actor(&self) -> Bytes {
         let head = self.frame.strip_suffix(FRAME_END).unwrap_or(&self.frame);
         let actor = serde_json::Value::from(self.actor.to_string()).to_string();
         [head, b",\"actor\":", actor.as_bytes(), FRAME_END].concat().into()
@@ -85,7 +85,7 @@ impl Change {
 
     /// Returns the serialized event with the published value, unless there is none or it is sensitive or too large.
     /// Concurrent senders share one buffer, which is freed when the last of them finishes.
-    pub fn frame_with_value(&self, state: &StateReader) -> Result<Bytes, ReadError> {
+    pub(crate) fn frame_with_value(&self, state: &StateReader) -> Result<Bytes, ReadError> {
         let (ChangeKind::Values, Some(key), Some(number)) = (self.kind, &self.key, self.version) else {
             return Ok(self.frame());
         };
@@ -130,7 +130,7 @@ pub struct ChangeKinds {
 }
 
 impl ChangeKinds {
-    pub const NONE: Self = Self {
+    pub(crate) const NONE: Self = Self {
         values: false,
         workflow: false,
         governance: false,
@@ -184,7 +184,7 @@ pub struct Filter {
 
 impl Filter {
     /// Whether `change` matches the filter, or ends a change set that may have contained matching changes.
-    pub fn should_deliver(&self, change: &Change) -> bool {
+    pub(crate) fn should_deliver(&self, change: &Change) -> bool {
         let ends_set = change.end_of_set.is_some() && self.kinds.values && matches!(self.keys, KeySelector::Prefix(_));
         ends_set || self.matches(change)
     }

@@ -71,7 +71,7 @@ impl Feed {
     }
 
     #[must_use]
-    pub fn with_limits(self, limits: WatchLimits) -> Self {
+    pub(crate) fn with_limits(self, limits: WatchLimits) -> Self {
         Self { limits, ..self }
     }
 
@@ -80,16 +80,16 @@ impl Feed {
     }
 
     /// Reserves a slot for one watch. Fails if the node's or the principal's limit is reached.
-    pub fn try_acquire_permit(&self, principal: &Principal) -> Result<WatchPermit, WatchLimitExceeded> {
+    pub(crate) fn try_acquire_permit(&self, principal: &Principal) -> Result<WatchPermit, WatchLimitExceeded> {
         self.inner.permits.try_acquire(principal, self.limits)
     }
 
-    pub fn watcher_count(&self) -> usize {
+    pub(crate) fn watcher_count(&self) -> usize {
         self.inner.permits.in_use()
     }
 
     /// Decides where a watch that resumes after `requested` starts. `None` starts at the current position.
-    pub async fn resolve_start(&self, requested: Option<AuditPosition>) -> Result<WatchStart, ReadError> {
+    pub(crate) async fn resolve_start(&self, requested: Option<AuditPosition>) -> Result<WatchStart, ReadError> {
         self.read_blocking(move |state| state.read(|view| WatchStart::resolve(view, requested)))
             .await
     }

@@ -8,7 +8,7 @@ use super::feed::Feed;
 use super::permits::WatchPermit;
 
 /// A subscription that wakes when a namespace or one of its ancestors changes.
-pub struct Listener {
+pub(crate) struct Listener {
     feed: Feed,
     namespace: NamespacePath,
     /// `None` only while the listener is dropped.
@@ -18,7 +18,7 @@ pub struct Listener {
 
 impl Listener {
     /// Subscribes to changes from now on.
-    pub fn new(feed: Feed, permit: WatchPermit, namespace: &NamespacePath) -> Self {
+    pub(crate) fn new(feed: Feed, permit: WatchPermit, namespace: &NamespacePath) -> Self {
         Self {
             receiver: Some(feed.listen(namespace)),
             feed,
@@ -28,7 +28,7 @@ impl Listener {
     }
 
     /// Waits for a change; spurious wakeups are possible. Returns `false` once the feed is closed.
-    pub async fn changed(&mut self) -> bool {
+    pub(crate) async fn changed(&mut self) -> bool {
         let Some(receiver) = self.receiver.as_mut().filter(|_| !self.feed.is_closed()) else {
             return false;
         };

@@ -8,7 +8,7 @@ use confman_core::principal::Principal;
 use parking_lot::Mutex;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum WatchLimitExceeded {
+pub(crate) enum WatchLimitExceeded {
     Node,
     Principal,
 }
@@ -30,7 +30,7 @@ impl Default for WatchLimits {
 }
 
 impl WatchLimits {
-    pub fn limit_for(self, exceeded: WatchLimitExceeded) -> Limit {
+    pub(crate) fn limit_for(self, exceeded: WatchLimitExceeded) -> Limit {
         let (value, limit) = match exceeded {
             WatchLimitExceeded::Node => (self.total, limits::WATCHES),
             WatchLimitExceeded::Principal => (self.per_principal, limits::WATCHES_PER_PRINCIPAL),

@@ -12,7 +12,7 @@ use confman_store::{AuditPosition, ReadError, SnapshotView};
 use super::{change, history};
 
 /// Parses `INDEX` (after all of that log entry) or `INDEX.SEQ` (after that change).
-pub fn parse_position(text: &str) -> Option<AuditPosition> {
+pub(crate) fn parse_position(text: &str) -> Option<AuditPosition> {
     // `parse` alone would accept a leading `+`.
     if !text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
         return None;
@@ -27,7 +27,7 @@ pub fn parse_position(text: &str) -> Option<AuditPosition> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum WatchStart {
+pub(crate) enum WatchStart {
     After(AuditPosition),
     /// The watch sends a reset, since changes may have been missed, then continues after this log index.
     Reset(ResetReason, u64),
@@ -48,7 +48,7 @@ struct PositionInfo {
 
 impl WatchStart {
     /// Decides where a watch that resumes after `requested` starts. `None` starts at the current position.
-    pub fn resolve(view: &SnapshotView<'_>, requested: Option<AuditPosition>) -> Result<Self, ReadError> {
+    pub(crate) fn resolve(view: &SnapshotView<'_>, requested: Option<AuditPosition>) -> Result<Self, ReadError> {
         let applied = history::applied_index(view);
         let Some(requested) = requested else {
             return Ok(Self::After(end_of_entry(applied)));
@@ -87,7 +87,7 @@ impl WatchStart {
     }
 
     /// The position after which changes are delivered.
-    pub fn position(self) -> AuditPosition {
+    pub(crate) fn position(self) -> AuditPosition {
         match self {
             Self::After(position) => position,
             Self::Reset(_, index) => end_of_entry(index),

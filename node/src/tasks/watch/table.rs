@@ -25,7 +25,7 @@ pub struct WatchScope {
 }
 
 impl WatchScope {
-    pub fn covers(&self, namespace: &NamespacePath) -> bool {
+    pub(crate) fn covers(&self, namespace: &NamespacePath) -> bool {
         self.namespace == *namespace || self.recursive && namespace.is_below(&self.namespace)
     }
 }

@@ -57,7 +57,7 @@ impl Watcher {
         }
     }
 
-    pub fn feed(&self) -> &Feed {
+    pub(crate) fn feed(&self) -> &Feed {
         &self.feed
     }
 
@@ -65,13 +65,13 @@ impl Watcher {
         &self.filter
     }
 
-    pub fn scope(&self) -> &WatchScope {
+    pub(crate) fn scope(&self) -> &WatchScope {
         &self.scope
     }
 
     /// The highest log index up to which every matching change has been yielded. Also advances past entries outside the
     /// watcher's scope.
-    pub fn caught_up_index(&self) -> u64 {
+    pub(crate) fn caught_up_index(&self) -> u64 {
         let AuditPosition { index, seq } = self.feed.caught_up_position(&self.scope, self.position);
         // The entry is complete only if the position is at its end.
         if seq == u32::MAX {

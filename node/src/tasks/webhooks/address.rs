@@ -18,7 +18,7 @@ pub struct AddressRules {
 }
 
 impl AddressRules {
-    pub fn is_allowed(&self, address: IpAddr) -> bool {
+    pub(crate) fn is_allowed(&self, address: IpAddr) -> bool {
         let (address, class) = classify_address(address);
         let is_in = |networks: &[Network]| networks.iter().any(|network| network.contains(address));
         match class {
@@ -31,7 +31,7 @@ impl AddressRules {
 
     /// Whether `address` is public and outside the cluster. Only such addresses identify the same host for a proxy in
     /// another network.
-    pub fn is_external(&self, address: IpAddr) -> bool {
+    pub(crate) fn is_external(&self, address: IpAddr) -> bool {
         let (address, class) = classify_address(address);
         class == AddressClass::Public && !self.own.iter().any(|network| network.contains(address))
     }
@@ -39,7 +39,7 @@ impl AddressRules {
 
 /// Returns the /56 network around each public IPv6 address of this machine. Pods often have public IPv6 addresses, so
 /// neighbouring pods would otherwise count as Internet hosts. A /56 is the IPv6 range of an AWS VPC.
-pub fn local_ipv6_networks() -> Vec<Network> {
+pub(crate) fn local_ipv6_networks() -> Vec<Network> {
     // The file is missing without IPv6, and outside Linux.
     parse_ipv6_networks(&std::fs::read_to_string("/proc/net/if_inet6").unwrap_or_default())
 }

@@ -21,7 +21,6 @@ use tokio::sync::watch;
 
 use super::payload::{EventDetails, RolloutEnd};
 use super::scheduler::{TargetId, target_id};
-pub use crate::compat::tasks_webhooks_outbox::*;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::raft::read::Reader;
 use crate::validate::Gate;
@@ -33,7 +32,7 @@ const MAX_CHANGE_LINES: usize = 10;
 const LONGEST_RETRY_DELAY: Period = Period::from_secs(2 * Delivery::MAX_RETRY_AFTER_S);
 
 #[derive(Debug, thiserror::Error)]
-pub enum OutboxError {
+pub(crate) enum OutboxError {
     #[error("the state cannot be read")]
     Read(#[from] ReadError),
     #[error("event {event_id} of a delivery is not in the audit trail")]
@@ -51,7 +50,7 @@ pub enum OutboxError {
 
 /// A summary of the outbox, from one scan.
 #[derive(Default)]
-pub struct PendingDeliveries {
+pub(crate) struct PendingDeliveries {
     /// The earliest delivery of each target. Only one is needed, since a target has one attempt in flight at a time.
     pub first: BTreeMap<TargetId, Delivery>,
     /// Total number of deliveries in the outbox.
@@ -76,7 +75,7 @@ impl PendingDeliveries {
     }
 
     /// Returns each target's earliest delivery if it is due at `now`, most overdue first.
-    pub fn into_due(self, now: Timestamp) -> Vec<Delivery> {
+    pub(crate) fn into_due(self, now: Timestamp) -> Vec<Delivery> {
         let now = now.max(self.latest);
         let first = self.first.into_values();
         let mut due: Vec<_> = first.filter(|delivery| delivery.next_attempt_at <= now).collect();
@@ -87,14 +86,14 @@ impl PendingDeliveries {
 
 /// Reads deliveries from the local state and records their results through Raft. Cheap to clone.
 #[derive(Clone)]
-pub struct Outbox {
+pub(crate) struct Outbox {
     state: StateReader,
     reader: Reader,
     proposer: Proposer,
 }
 
 impl Outbox {
-    pub fn new(state: StateReader, reader: Reader, proposer: Proposer) -> Self {
+    pub(crate) fn new(state: StateReader, reader: Reader, proposer: Proposer) -> Self {
         Self {
             state,
             reader,
@@ -103,14 +102,14 @@ impl Outbox {
     }
 
     /// Waits until the results recorded by earlier leaders are applied locally, to minimise duplicate deliveries.
-    pub async fn catch_up(&self) {
+    pub(crate) async fn catch_up(&self) {
         if let Err(error) = self.reader.wait_for(Consistency::Linearizable).await {
             tracing::info!(%error, "webhooks begin without having caught up");
         }
     }
 
     /// Signals each applied log entry, since any of them may add a delivery.
-    pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
+    pub(crate) fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
         self.state.watch_applied_position()
     }
 
@@ -118,7 +117,7 @@ impl Outbox {
     ///
     /// # Errors
     /// Fails if the state cannot be read.
-    pub async fn read_pending(&self) -> Result<PendingDeliveries, OutboxError> {
+    pub(crate) async fn read_pending(&self) -> Result<PendingDeliveries, OutboxError> {
         let state = self.state.clone();
         let reading = tokio::task::spawn_blocking(move || {
             let mut pending = PendingDeliveries::default();
@@ -140,30 +139,25 @@ impl Outbox {
     }
 
     /// The target's current configuration, or `None` if it was removed.
-    pub fn find_target(&self, delivery: &Delivery) -> Option<WebhookTarget> {
+    pub(crate) fn find_target(&self, delivery: &Delivery) -> Option<WebhookTarget> {
         let namespace = self.state.namespace(&delivery.namespace)?;
         let mut targets = namespace.settings.webhooks.iter();
         targets.find(|target| target.name == delivery.target).cloned()
     }
 
-    /// Blocking, since it may compile schemas.
-    pub fn load_event_details(&self, delivery: &Delivery) -> Result<EventDetails, OutboxError> {
-        self.load_content(delivery).map(|(details, _)| details)
-    }
-
-    /// Loads what the message of `delivery` says, and how a rollout has ended if that is its event. Blocking.
+    /// Loads what the message of `delivery` says. Blocking, since it may compile schemas.
     ///
     /// The audit event gives the basic fields. The requester's reason and the changed values are added only for a
     /// target that receives values, with secrets masked.
-    pub(super) fn load_content(&self, delivery: &Delivery) -> Result<(EventDetails, Option<RolloutEnd>), OutboxError> {
+    pub(super) fn load_event_details(&self, delivery: &Delivery) -> Result<EventDetails, OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
         let audit_event = self.read_audit_event(&delivery.event_id)?;
         let mut details = EventDetails::from_event(delivery.event, &audit_event, &cluster.cluster_id);
-        if let Some(ending) = RolloutEnd::from_event(&audit_event) {
+        if let Some(ending) = details.ending {
             // It has no values, since the rollout may belong to a descendant whose admins cannot read the request.
             self.state
                 .read(|view| describe_outcome(view, &audit_event, ending, &mut details))?;
-            return Ok((details, Some(ending)));
+            return Ok(details);
         }
         let target = self.find_target(delivery);
         // A target that does not set `values` receives them only if the cluster was created at version 3 or later, so
@@ -184,7 +178,7 @@ impl Outbox {
             }
             Ok(())
         })?;
-        Ok((details, None))
+        Ok(details)
     }
 
     fn read_audit_event(&self, event_id: &str) -> Result<AuditEvent, OutboxError> {
@@ -209,7 +203,7 @@ impl Outbox {
     ///
     /// # Errors
     /// Fails if the result was not committed or its outcome is unknown.
-    pub async fn record_result(&self, delivery: &Delivery, result: DeliveryResult) -> Result<(), OutboxError> {
+    pub(crate) async fn record_result(&self, delivery: &Delivery, result: DeliveryResult) -> Result<(), OutboxError> {
         let command = Command::RecordDelivery(RecordDelivery {
             delivery_id: delivery.id.clone(),
             attempt: delivery.attempts,

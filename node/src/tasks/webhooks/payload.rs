@@ -5,7 +5,6 @@ mod generic;
 mod slack;
 mod teams;
 
-pub use crate::compat::tasks_webhooks_payload::*;
 use confman_core::audit::{AuditEvent, AuditKind};
 use confman_core::ids::ClusterId;
 use confman_core::principal::Principal;
@@ -41,8 +40,8 @@ const OUTCOMES: [(AuditKind, &str); 6] = [
     (AuditKind::RolloutSkipped, "A change reaches no workload"),
 ];
 
-/// How the rollout of a change has ended. It is kept apart from [`EventDetails`], whose fields are public.
-#[derive(Clone, Copy, Debug)]
+/// How the rollout of a change has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RolloutEnd {
     kind: AuditKind,
     title: &'static str,
@@ -51,7 +50,7 @@ pub(crate) struct RolloutEnd {
 }
 
 impl RolloutEnd {
-    pub(super) fn from_event(event: &AuditEvent) -> Option<Self> {
+    fn from_event(event: &AuditEvent) -> Option<Self> {
         let detail = event.detail();
         let (kind, title) = OUTCOMES.into_iter().find(|(kind, _)| *kind == detail.kind)?;
         let revision = detail.revision?;
@@ -61,7 +60,7 @@ impl RolloutEnd {
 
 /// The details of one event, from which each payload format is rendered.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EventDetails {
+pub(crate) struct EventDetails {
     pub event: WebhookEvent,
     pub event_id: String,
     /// The time of the event, in RFC 3339 format.
@@ -90,10 +89,12 @@ pub struct EventDetails {
     pub changes: Vec<String>,
     /// The pull request that was approved, or all those behind a published request, oldest first.
     pub pull_requests: Vec<PullRequestRecord>,
+    /// How a rollout has ended, if that is the event.
+    pub(crate) ending: Option<RolloutEnd>,
 }
 
 impl EventDetails {
-    pub fn from_event(event: WebhookEvent, audit_event: &AuditEvent, cluster_id: &ClusterId) -> Self {
+    pub(crate) fn from_event(event: WebhookEvent, audit_event: &AuditEvent, cluster_id: &ClusterId) -> Self {
         let workflow = audit_event.workflow.as_ref();
         let is_comment = event == WebhookEvent::Commented;
         // A message about a change set has the number of its keys, in place of a key and a version. The exception is a
@@ -110,9 +111,9 @@ impl EventDetails {
         // The event's comment becomes the `cause` only if Confman wrote it, since a body never has a user's comment.
         // That is the case for what the operator or the leader does by itself, and for the start of an activation's
         // comment.
-        let terms = workflow.map(|workflow| workflow.terms).unwrap_or_default();
-        let is_by_leader = terms.expires_after.is_some() && audit_event.actor.principal == Principal::nodes();
-        let is_activation = terms.standby.is_some() && event == WebhookEvent::Published;
+        let options = workflow.map(|workflow| workflow.options).unwrap_or_default();
+        let is_by_leader = options.expires_after.is_some() && audit_event.actor.principal == Principal::nodes();
+        let is_activation = options.standby.is_some() && event == WebhookEvent::Published;
         let is_by_operator = workflow.is_some() && audit_event.actor.principal == Principal::operator();
         let is_automatic = !is_comment && (is_by_operator || is_by_leader || is_activation);
         // The text after the colon is the reviewer's own comment.
@@ -154,14 +155,15 @@ impl EventDetails {
             reason: None,
             changes: Vec::new(),
             pull_requests: pull.into_iter().cloned().collect(),
+            ending: RolloutEnd::from_event(audit_event),
         }
     }
 
     /// Renders the JSON body. Slack and Teams messages link to the request in the console at origin `console`.
-    pub(crate) fn render(&self, ending: Option<RolloutEnd>, format: WebhookFormat, console: Option<&str>) -> Vec<u8> {
-        let title = ending.map_or_else(|| self.title(), |ending| ending.title);
+    pub(crate) fn render(&self, format: WebhookFormat, console: Option<&str>) -> Vec<u8> {
+        let title = self.ending.map_or_else(|| self.title(), |ending| ending.title);
         let body = match format {
-            WebhookFormat::Generic => generic::render_body(self, ending),
+            WebhookFormat::Generic => generic::render_body(self),
             WebhookFormat::Slack => slack::render_body(self, title, &self.links(console)),
             WebhookFormat::Teams => teams::render_body(self, title, &self.links(console)),
         };
@@ -364,11 +366,12 @@ mod tests {
             reason: None,
             changes: Vec::new(),
             pull_requests: Vec::new(),
+            ending: None,
         }
     }
 
     fn body(actor: &str, format: WebhookFormat) -> Value {
-        serde_json::from_slice(&facts(actor).render(None, format, None)).expect("a body is JSON")
+        serde_json::from_slice(&facts(actor).render(format, None)).expect("a body is JSON")
     }
 
     #[test]
@@ -392,7 +395,7 @@ mod tests {
             is_unreviewed: true,
             ..facts("user:ada")
         };
-        assert_eq!(generic::render_body(&details, None)["data"]["unreviewed"], true);
+        assert_eq!(generic::render_body(&details)["data"]["unreviewed"], true);
         assert!(
             details
                 .labelled_fields()
@@ -404,7 +407,7 @@ mod tests {
     fn chat_messages_link_to_request() {
         let console = parse_console_origin("https://confman.example/ui/").expect("an origin");
         let linked = |format| -> Value {
-            serde_json::from_slice(&facts("user:ada").render(None, format, Some(&console))).expect("JSON")
+            serde_json::from_slice(&facts("user:ada").render(format, Some(&console))).expect("JSON")
         };
         assert_eq!(
             linked(WebhookFormat::Slack)["blocks"][2]["text"]["text"],
@@ -431,7 +434,7 @@ mod tests {
     }
 
     fn text(details: &EventDetails, format: WebhookFormat) -> String {
-        String::from_utf8(details.render(None, format, None)).expect("UTF-8")
+        String::from_utf8(details.render(format, None)).expect("UTF-8")
     }
 
     #[test]
@@ -517,7 +520,7 @@ mod tests {
             ..facts("user:ada")
         };
         for format in [WebhookFormat::Generic, WebhookFormat::Slack, WebhookFormat::Teams] {
-            let text = String::from_utf8(sparse.render(None, format, None)).expect("UTF-8");
+            let text = String::from_utf8(sparse.render(format, None)).expect("UTF-8");
             assert!(!text.contains("null") && !text.contains("Version"), "{text}");
         }
     }
@@ -590,7 +593,7 @@ mod tests {
     fn long_actor_name_is_truncated() {
         let actor = "é".repeat(100_000);
         for format in [WebhookFormat::Slack, WebhookFormat::Teams] {
-            assert!(facts(&actor).render(None, format, None).len() < 20_000);
+            assert!(facts(&actor).render(format, None).len() < 20_000);
         }
     }
 }

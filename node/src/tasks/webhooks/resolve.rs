@@ -5,7 +5,6 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, ToSocketAddrs as _};
 use std::sync::Arc;
 
-pub use crate::compat::tasks_webhooks_resolve::*;
 use confman_core::webhook::WebhookHost;
 use tokio::sync::Semaphore;
 

@@ -6,21 +6,20 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-pub use crate::compat::tasks_webhooks_scheduler::*;
 use confman_core::ids::NamespacePath;
 use confman_core::webhook::{Delivery, TargetName};
 
-pub const MAX_CONCURRENT_ATTEMPTS: usize = 64;
-pub const MAX_PER_NAMESPACE: usize = 8;
+pub(crate) const MAX_CONCURRENT_ATTEMPTS: usize = 64;
+pub(crate) const MAX_PER_NAMESPACE: usize = 8;
 /// Backoff after the first failure; doubles with each consecutive one. After a successful attempt that took at least
 /// this long, the target is backed off for as long as the attempt took.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_mins(5);
 
-pub type TargetId = (NamespacePath, TargetName);
+pub(crate) type TargetId = (NamespacePath, TargetName);
 
 #[derive(Debug, Default)]
-pub struct DeliveryScheduler {
+pub(crate) struct DeliveryScheduler {
     /// Start time of each attempt in flight.
     pub(crate) in_flight: BTreeMap<TargetId, Instant>,
     backoffs: BTreeMap<TargetId, Backoff>,
@@ -35,7 +34,7 @@ struct Backoff {
 
 impl DeliveryScheduler {
     /// Returns the deliveries in `due` that may start at `now`, in order, and marks them as in flight.
-    pub fn start_eligible(&mut self, due: impl IntoIterator<Item = Delivery>, now: Instant) -> Vec<Delivery> {
+    pub(crate) fn start_eligible(&mut self, due: impl IntoIterator<Item = Delivery>, now: Instant) -> Vec<Delivery> {
         let mut started = Vec::new();
         for delivery in due {
             if self.in_flight.len() >= MAX_CONCURRENT_ATTEMPTS {
@@ -64,7 +63,7 @@ impl DeliveryScheduler {
     }
 
     /// Frees the slot of `target` and updates its backoff. Call after the attempt's result has been recorded.
-    pub fn finish_attempt(&mut self, target: &TargetId, succeeded: bool, now: Instant) {
+    pub(crate) fn finish_attempt(&mut self, target: &TargetId, succeeded: bool, now: Instant) {
         let started = self.in_flight.remove(target);
         let elapsed = started.map_or(Duration::ZERO, |started| now.saturating_duration_since(started));
         let previous_failures = self
@@ -89,7 +88,7 @@ impl DeliveryScheduler {
     }
 
     /// Number of targets whose last attempt failed.
-    pub fn failing_target_count(&self) -> usize {
+    pub(crate) fn failing_target_count(&self) -> usize {
         self.backoffs
             .values()
             .filter(|backoff| backoff.consecutive_failures > 0)
@@ -97,13 +96,13 @@ impl DeliveryScheduler {
     }
 
     /// Drops the expired backoffs of targets that have no `pending` delivery.
-    pub fn prune_backoffs(&mut self, pending: &BTreeMap<TargetId, Delivery>, now: Instant) {
+    pub(crate) fn prune_backoffs(&mut self, pending: &BTreeMap<TargetId, Delivery>, now: Instant) {
         self.backoffs
             .retain(|target, backoff| backoff.until > now || pending.contains_key(target));
     }
 }
 
-pub fn target_id(delivery: &Delivery) -> TargetId {
+pub(crate) fn target_id(delivery: &Delivery) -> TargetId {
     (delivery.namespace.clone(), delivery.target.clone())
 }
 

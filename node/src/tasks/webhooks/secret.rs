@@ -14,7 +14,6 @@
 
 use std::path::Path;
 
-pub use crate::compat::tasks_webhooks_secret::*;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::ids::NamespacePath;
@@ -23,9 +22,9 @@ use ring::hmac;
 use rustls::RootCertStore;
 use tokio::io::AsyncReadExt as _;
 
-pub const MAX_FILE_BYTES: u64 = 16 * 1024;
+pub(crate) const MAX_FILE_BYTES: u64 = 16 * 1024;
 /// Maximum number of signing keys per file.
-pub const MAX_KEYS: usize = 4;
+pub(crate) const MAX_KEYS: usize = 4;
 /// Allowed length of a signing key, in bytes.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 const MAX_TOKEN_BYTES: usize = 1024;
@@ -147,7 +146,7 @@ impl WebhookSecrets {
         })
     }
 
-    pub fn can_sign(&self) -> bool {
+    pub(crate) fn can_sign(&self) -> bool {
         !self.keys.is_empty()
     }
 

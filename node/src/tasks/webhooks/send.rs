@@ -24,13 +24,12 @@ use tokio_util::either::Either;
 
 use super::address::AddressRules;
 use super::resolve::DnsResolver;
-pub use crate::compat::tasks_webhooks_send::*;
 use crate::egress::EgressProxy;
 use crate::net::tls::TlsError;
 
-pub const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
+pub(crate) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Timeout for the DNS lookup, and separately for connecting.
-pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of a host's addresses to try.
 const MAX_ADDRESSES: usize = 8;
 const MAX_RESPONSE_HEADER_BYTES: usize = 16 * 1024;
@@ -306,7 +305,7 @@ fn parse_retry_after_s(headers: &HeaderMap<HeaderValue>, now: jiff::Timestamp) -
 /// # Errors
 /// Fails if the file is unreadable or has no certificates. Missing system roots only log a warning, and every HTTPS
 /// delivery then fails.
-pub fn load_trusted_roots(file: Option<&Path>) -> Result<RootCertStore, TlsError> {
+pub(crate) fn load_trusted_roots(file: Option<&Path>) -> Result<RootCertStore, TlsError> {
     let mut roots = RootCertStore::empty();
     let Some(path) = file else {
         let found = rustls_native_certs::load_native_certs();

@@ -10,7 +10,7 @@ use confman_store::{ReadError, StateReader};
 ///
 /// # Errors
 /// Fails if the state cannot be read.
-pub fn webhooks_view(state: &StateReader, namespace: &ConfigNamespace) -> Result<WebhooksView, ReadError> {
+pub(crate) fn webhooks_view(state: &StateReader, namespace: &ConfigNamespace) -> Result<WebhooksView, ReadError> {
     let ConfigNamespace { path, settings, .. } = namespace;
     let status = state.read(|view| {
         let status = settings.webhooks.iter().map(|target| {

@@ -56,13 +56,13 @@ impl HttpMetrics {
 
 impl super::Metrics {
     /// Records a completed HTTP request. `route` is a route pattern, never a concrete path.
-    pub fn record_request(&self, method: &'static str, route: &'static str, status: u16, elapsed: Duration) {
+    pub(crate) fn record_request(&self, method: &'static str, route: &'static str, status: u16, elapsed: Duration) {
         self.inner.http.requests.inc([method, route, status_class(status)]);
         self.inner.http.duration.observe([method, route], elapsed);
     }
 
     /// Counts an error response.
-    pub fn record_problem(&self, kind: ProblemType) {
+    pub(crate) fn record_problem(&self, kind: ProblemType) {
         self.inner.http.problems.inc([kind.name()]);
     }
 }

@@ -38,16 +38,16 @@ impl WebhookMetrics {
 }
 
 impl super::Metrics {
-    pub fn record_webhook_attempt(&self, result: DeliveryResult) {
+    pub(crate) fn record_webhook_attempt(&self, result: DeliveryResult) {
         self.inner.webhooks.attempts.inc([result_label(result)]);
     }
 
-    pub fn set_webhook_outbox(&self, pending: u64, failing: usize) {
+    pub(crate) fn set_webhook_outbox(&self, pending: u64, failing: usize) {
         set(&self.inner.webhooks.pending_deliveries, pending);
         set(&self.inner.webhooks.failing_targets, failing as u64);
     }
 
-    pub fn set_rotation_due(&self, keys: usize) {
+    pub(crate) fn set_rotation_due(&self, keys: usize) {
         set(&self.inner.webhooks.rotation_due, keys as u64);
     }
 }

@@ -97,7 +97,7 @@ impl WriteMetrics {
 
 impl super::Metrics {
     /// Records a write submitted to this node. Returns its `result` label: `accepted`, `refused` or `fault`.
-    pub fn record_proposal(
+    pub(crate) fn record_proposal(
         &self,
         command: &'static str,
         result: &Result<WriteResult, ProposeError>,
@@ -146,7 +146,7 @@ impl super::Metrics {
     }
 }
 
-pub fn command_name(command: &Command) -> &'static str {
+pub(crate) fn command_name(command: &Command) -> &'static str {
     command.into()
 }
 

@@ -9,7 +9,7 @@ use confman_core::proposal::{
     AddComment, AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DecideRollout,
     DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, DeployedValue, DismissApproval,
     FailedRollout, GovernCluster, IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishDeploy,
-    PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecordManagedKeys,
+    PublishWaiting, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecordManagedKeys,
     RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace, ResetTime, RetireStampKey, Review,
     ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision, RolloutStep, SetIdentity, SubmitRequest, UndoRollout,
     UndoWrite, UpdateEntryMetadata, WithdrawCause, WithdrawDeploy, WithdrawRequest,
@@ -21,7 +21,7 @@ use confman_core::webhook::DeliveryResult;
 
 use super::{
     actor, api_key, change_set_spec, claim, cluster_id, delegations, digest, frozen_settings, identity, initialise,
-    key, meta, path, put, request_id, review, review_request, settings, signed, spec, stamp_key, stamped_user, terms,
+    key, meta, options, path, put, request_id, review, review_request, settings, signed, spec, stamp_key, stamped_user,
     text_value, time, verdict,
 };
 
@@ -285,8 +285,8 @@ fn undo_and_schedule_commands() -> Vec<(&'static str, Command)> {
         ..declare_namespace()
     };
     let mut scheduled = submit_request();
-    scheduled.spec.terms = terms();
-    let held = PublishHeld {
+    scheduled.spec.options = options();
+    let held = PublishWaiting {
         refusal: None,
         request_id: request_id("request-1"),
         verdict: Some(verdict()),
@@ -303,7 +303,7 @@ fn undo_and_schedule_commands() -> Vec<(&'static str, Command)> {
     vec![
         ("declare-frozen", Command::DeclareNamespace(frozen)),
         ("submit-with-terms", Command::SubmitRequest(scheduled)),
-        ("publish-held", Command::PublishHeld(held)),
+        ("publish-held", Command::PublishWaiting(held)),
         ("undo-request", Command::UndoRequest(review_request(Decision::Undo))),
         ("undo-rollout", Command::UndoRollout(failed)),
     ]

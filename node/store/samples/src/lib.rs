@@ -32,7 +32,7 @@ use confman_core::publish_request::{
     RequestSpec, RequestState, Requirements, SettingsChange, SettingsScope, Step, StepKind, Subject, UndoRecord,
 };
 use confman_core::review_rules::ReviewRules;
-use confman_core::safeguards::SafeguardsCache;
+use confman_core::rollout_settings::RolloutSettingsCache;
 use confman_core::schema::KeyRules;
 use confman_core::stamp::{ReviewStatement, Signed, StampedUser};
 use confman_core::state::StoredSchema;
@@ -114,7 +114,7 @@ fn settings() -> NamespaceSettings {
         description: Some("What the payment services read".to_owned()),
         labels: BTreeMap::from([("team".to_owned(), "payments".to_owned())]),
         webhooks: vec![webhook()],
-        safeguards_cache: SafeguardsCache::default(),
+        rollout_settings_cache: RolloutSettingsCache::default(),
 
         governance: Governance {
             owner: Some("payments@example.com".to_owned()),
@@ -199,7 +199,7 @@ fn spec() -> RequestSpec {
         to_version: Some(3),
         draft: Some(digest(10)),
         more: Vec::new(),
-        terms: PublishingOptions::default(),
+        options: PublishingOptions::default(),
         expected_revision: None,
         amends: None,
         reverts: None,
@@ -244,7 +244,7 @@ pub fn change_set_request() -> PublishRequest {
     }
 }
 
-fn terms() -> PublishingOptions {
+fn options() -> PublishingOptions {
     PublishingOptions {
         undo_window: Some(Period::from_secs(5400)),
         auto_undo: true,
@@ -256,10 +256,10 @@ fn terms() -> PublishingOptions {
 pub fn undone_request() -> PublishRequest {
     PublishRequest {
         subject: Subject::Key(RequestSpec {
-            terms: terms(),
+            options: options(),
             ..spec()
         }),
-        terms: terms(),
+        options: options(),
         is_held: true,
         undone: Some(Box::new(UndoRecord {
             by: Principal::user("ada"),
@@ -276,7 +276,7 @@ pub fn undo_event() -> AuditEvent {
     AuditEvent {
         action: AuditAction::ConfigRolledBack,
         workflow: event.workflow.map(|workflow| AuditWorkflow {
-            terms: terms(),
+            options: options(),
             ..workflow
         }),
         ..event
@@ -359,7 +359,7 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         is_sensitive: true,
         waits_for_publisher: true,
         key_states: Vec::new(),
-        terms: PublishingOptions::default(),
+        options: PublishingOptions::default(),
         is_held: false,
         undone: None,
         inheritance: None,
@@ -406,7 +406,7 @@ pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
             contributors: BTreeSet::new(),
             set_size: None,
             set_position: None,
-            terms: PublishingOptions::default(),
+            options: PublishingOptions::default(),
             pull_request: None,
         }),
         comment: Some("more patience".to_owned()),
@@ -722,7 +722,7 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
             changes: [9].into(),
         }),
         covered: Vec::new(),
-        scope: confman_core::safeguards::RolloutScope::default(),
+        scope: confman_core::rollout_settings::RolloutScope::default(),
         replaced_unproven: [5].into(),
     };
 

@@ -11,11 +11,11 @@ use confman_core::publish_request::{
     RequiredRule, Requirements,
 };
 use confman_core::pull_request::{
-    ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestTerms, MergedPullRequest, ReviewDecision,
+    ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestOptions, MergedPullRequest, ReviewDecision,
 };
 use confman_core::review_rules::{ApproverRule, PullRequestSource, ReviewRules};
 
-use super::{digest, key, path, request_id, terms, time, verdict};
+use super::{digest, key, options, path, request_id, time, verdict};
 
 pub fn cluster_record() -> ClusterRecord {
     let forge = |name: &str, kind| Forge {
@@ -133,8 +133,8 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
     };
     let manifest = Manifest {
         values: [(key("MAX_RETRIES"), digest(5))].into(),
-        terms: ManifestTerms {
-            request: terms(),
+        options: ManifestOptions {
+            request: options(),
             prune: true,
         },
     };

@@ -123,7 +123,7 @@ impl From<&AuditWorkflow> for AuditWorkflowBody {
             contributors,
             set_size,
             set_position,
-            terms,
+            options,
             pull_request,
         } = workflow;
         Self {
@@ -137,7 +137,7 @@ impl From<&AuditWorkflow> for AuditWorkflowBody {
             to_version: *to_version,
             set_size: *set_size,
             set_position: *set_position,
-            terms: TermsBody::from_terms(*terms),
+            terms: TermsBody::from_options(*options),
             pull_request: pull_request.as_ref().map(DocumentBody::from_value),
         }
     }
@@ -160,7 +160,7 @@ impl TryFrom<AuditWorkflowBody> for AuditWorkflow {
             contributors: decode_repeated(body.contributors)?,
             set_size: body.set_size,
             set_position: body.set_position,
-            terms: TermsBody::decode_terms(body.terms)?,
+            options: TermsBody::decode_options(body.terms)?,
             pull_request: decode_optional_json(body.pull_request.as_ref(), "event.workflow.pullRequest")?,
         })
     }

@@ -44,11 +44,11 @@ impl Record for LiveRow {
 }
 
 /// A [`LiveRow::Inline`] built from an already encoded version, to avoid encoding it a second time.
-pub struct InlineLiveRow(Bytes);
+pub(crate) struct InlineLiveRow(Bytes);
 
 impl InlineLiveRow {
     /// Wraps the bytes of an encoded [`Version`], dropping its envelope.
-    pub fn from_encoded_version(version: &[u8]) -> Self {
+    pub(crate) fn from_encoded_version(version: &[u8]) -> Self {
         Self(Bytes::copy_from_slice(version.get(HEADER_BYTES..).unwrap_or_default()))
     }
 }
@@ -97,14 +97,14 @@ impl Record for VersionHead {
 /// A [`LiveRow`] decoded without its value. It has only the version number, digest and position, which is all that
 /// applying a command needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum LiveRowHead {
+pub(crate) enum LiveRowHead {
     Inline(VersionHead),
     /// The number of a large version, which is stored only in the history.
     Stored(u64),
 }
 
 impl LiveRowHead {
-    pub fn version_number(&self) -> u64 {
+    pub(crate) fn version_number(&self) -> u64 {
         match self {
             Self::Inline(head) => head.number,
             Self::Stored(number) => *number,

@@ -7,7 +7,7 @@ use confman_core::namespace::{
     Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, OmittedFields, PublishMode,
     RollbackMode, WarningMode, Workflow,
 };
-use confman_core::safeguards::SafeguardsCache;
+use confman_core::rollout_settings::RolloutSettingsCache;
 
 use super::document::{decode_json_list, decode_optional_json};
 use super::field::{
@@ -198,7 +198,7 @@ impl From<&NamespaceSettings> for SettingsBody {
             labels,
             webhooks,
             governance,
-            safeguards_cache: _,
+            rollout_settings_cache: _,
         } = settings;
         Self {
             display_name: display_name.clone(),
@@ -219,7 +219,7 @@ impl TryFrom<SettingsBody> for NamespaceSettings {
             labels: body.labels,
             webhooks: decode_json_list(&body.webhooks, "settings.webhooks")?,
             governance: required(body.governance, "settings.governance")?.try_into()?,
-            safeguards_cache: SafeguardsCache::default(),
+            rollout_settings_cache: RolloutSettingsCache::default(),
         })
     }
 }

@@ -132,7 +132,7 @@ impl From<&Command> for CommandBody {
             Command::CompareReplicas(command) => Self::CompareReplicas(DocumentBody::from_value(command)),
             Command::RaiseClusterVersion(command) => Self::RaiseClusterVersion(DocumentBody::from_value(command)),
             Command::GovernCluster(command) => Self::GovernCluster(DocumentBody::from_value(command)),
-            Command::PublishHeld(command) => Self::PublishHeld(DocumentBody::from_value(command)),
+            Command::PublishWaiting(command) => Self::PublishHeld(DocumentBody::from_value(command)),
             Command::VerifyPullRequests(command) => Self::VerifyPullRequests(DocumentBody::from_value(command)),
             Command::ReportPullRequestCheck(command) => Self::ReportPullRequestCheck(DocumentBody::from_value(command)),
             Command::UndoRequest(command) => Self::UndoRequest(command.into()),
@@ -193,7 +193,7 @@ impl TryFrom<CommandBody> for Command {
             CommandBody::RecoverCluster(body) => Self::RecoverCluster(body.read("command.recoverCluster")?),
             CommandBody::CompareReplicas(body) => Self::CompareReplicas(body.read("command.compareReplicas")?),
             CommandBody::GovernCluster(body) => Self::GovernCluster(body.read("command.governCluster")?),
-            CommandBody::PublishHeld(body) => Self::PublishHeld(body.read("command.publishHeld")?),
+            CommandBody::PublishHeld(body) => Self::PublishWaiting(body.read("command.publishHeld")?),
             CommandBody::VerifyPullRequests(body) => Self::VerifyPullRequests(body.read("command.verifyPullRequests")?),
             CommandBody::ReportPullRequestCheck(body) => {
                 Self::ReportPullRequestCheck(body.read("command.reportPullRequestCheck")?)

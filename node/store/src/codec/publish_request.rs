@@ -28,8 +28,8 @@ tags!(
 );
 
 impl TermsBody {
-    /// Returns `None` for empty terms, so that the encoding of records without terms does not change.
-    pub(super) fn from_terms(terms: PublishingOptions) -> Option<Self> {
+    /// Returns `None` for empty options, so that the encoding of records without options does not change.
+    pub(super) fn from_options(options: PublishingOptions) -> Option<Self> {
         let PublishingOptions {
             undo_window,
             auto_undo,
@@ -38,8 +38,8 @@ impl TermsBody {
             expires_after,
             standby,
             available_for,
-        } = terms;
-        (!terms.is_empty()).then(|| Self {
+        } = options;
+        (!options.is_empty()).then(|| Self {
             undo_window: undo_window.map(Period::as_secs),
             auto_undo,
             publish_at: publish_at.map(Timestamp::as_millis),
@@ -50,7 +50,7 @@ impl TermsBody {
         })
     }
 
-    pub(super) fn decode_terms(body: Option<Self>) -> Result<PublishingOptions, CodecError> {
+    pub(super) fn decode_options(body: Option<Self>) -> Result<PublishingOptions, CodecError> {
         let body = body.unwrap_or_default();
         Ok(PublishingOptions {
             undo_window: body.undo_window.map(Period::from_secs),
@@ -77,7 +77,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             to_version,
             draft,
             more,
-            terms,
+            options,
             expected_revision,
             amends,
             reverts,
@@ -93,7 +93,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             to_version: *to_version,
             draft: draft.map(encode_digest),
             more: more.iter().map(Into::into).collect(),
-            terms: TermsBody::from_terms(*terms),
+            terms: TermsBody::from_options(*options),
             expected_revision: *expected_revision,
             amends: amends.as_ref().map(ToString::to_string),
             reverts: reverts.as_ref().map(ToString::to_string),
@@ -115,7 +115,7 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
             to_version: body.to_version,
             draft: decode_optional_digest(body.draft.as_deref(), "spec.draft")?,
             more: decode_repeated(body.more)?,
-            terms: TermsBody::decode_terms(body.terms)?,
+            options: TermsBody::decode_options(body.terms)?,
             expected_revision: body.expected_revision,
             amends: parse_optional_id(body.amends.as_deref(), "spec.amends")?,
             reverts: parse_optional_id(body.reverts.as_deref(), "spec.reverts")?,
@@ -287,7 +287,7 @@ impl Record for PublishRequest {
             is_sensitive,
             waits_for_publisher,
             key_states,
-            terms,
+            options,
             is_held,
             undone,
             inheritance,
@@ -322,7 +322,7 @@ impl Record for PublishRequest {
             value: value.as_ref().map(Into::into),
             waits_for_publisher: *waits_for_publisher,
             key_states: key_states.iter().map(Into::into).collect(),
-            terms: TermsBody::from_terms(*terms),
+            terms: TermsBody::from_options(*options),
             is_held: *is_held,
             undone: undone.as_ref().map(DocumentBody::from_value),
             inheritance: inheritance.as_ref().map(DocumentBody::from_value),
@@ -359,7 +359,7 @@ impl Record for PublishRequest {
             is_sensitive: body.is_sensitive,
             waits_for_publisher: body.waits_for_publisher,
             key_states: decode_repeated(body.key_states)?,
-            terms: TermsBody::decode_terms(body.terms)?,
+            options: TermsBody::decode_options(body.terms)?,
             is_held: body.is_held,
             undone: decode_optional_json(body.undone.as_ref(), "request.undone")?,
             inheritance: decode_optional_json(body.inheritance.as_ref(), "request.inheritance")?,

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use openraft::raft::StreamAppendError;
 
 use super::field::{required, unknown_variant_error};
-pub use super::proto::{
+pub(crate) use super::proto::{
     AnswerBody, AppendAnswerBody, AppendRequestBody, SnapshotChunkBody, TransferRequestBody, VoteRequestBody,
     VoteResponseBody,
 };

@@ -167,7 +167,7 @@ impl SnapshotView<'_> {
     }
 
     /// Returns the live keys in `namespace` that are marked final.
-    pub fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
+    pub(crate) fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
         let is_final = |entry: &ConfigEntry| entry.live.is_some() && entry.meta.is_final;
         let Some(held) = self.0.held_values() else {
             return self.filter_entry_keys(namespace, usize::MAX, is_final);
@@ -185,7 +185,7 @@ impl SnapshotView<'_> {
     }
 
     /// Returns false only if reading fewer than `limit` rows shows that [`Self::final_keys`] is empty.
-    pub fn may_have_final_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<bool, ReadError> {
+    pub(crate) fn may_have_final_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<bool, ReadError> {
         let rows = self.filter_entry_keys(namespace, limit, |_| true)?.len();
         Ok(rows >= limit || (rows > 0 && !self.final_keys(namespace)?.is_empty()))
     }

@@ -99,7 +99,7 @@ impl SnapshotView<'_> {
     }
 
     /// Returns up to `limit` open requests in `namespace`, ordered by ID.
-    pub fn list_open_requests(
+    pub(crate) fn list_open_requests(
         &self,
         namespace: &NamespacePath,
         limit: usize,

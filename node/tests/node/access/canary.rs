@@ -1,8 +1,6 @@
 //! Canary test for secret leaks: writes known secrets through every write route, then searches all outputs and files
 //! for them.
 
-use std::path::Path;
-
 use base64::Engine as _;
 use confman_core::access::Role;
 use confman_launcher::wait::eventually;
@@ -10,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::approval::workflow::APPS;
 use crate::harness::cluster::{Cluster, Settings};
+use crate::harness::disk::is_on_disk;
 use crate::harness::streams::WatchRequest;
 use crate::observability::metrics::scrape;
 use crate::storage::recovery::{back_up, new_cluster, output_text, run_node_command, start, start_with_backups};
@@ -45,20 +44,6 @@ async fn create_vault(cluster: &Cluster, path: &str, workflow: Value) {
     let governance = json!({"inherit": true, "workflow": workflow, "schema": {"inline": schema.to_string()}});
     let body = json!({"path": path, "settings": {"governance": governance}});
     cluster.api(0).post("/namespaces", body).await.assert_status(201);
-}
-
-fn is_on_disk(dir: &Path, bytes: &[u8]) -> bool {
-    let entries = std::fs::read_dir(dir).expect("the folder can be read");
-    entries.map(|entry| entry.expect("an entry").path()).any(|path| {
-        if path.is_dir() {
-            return is_on_disk(&path, bytes);
-        }
-        contains(&std::fs::read(&path).unwrap_or_default(), bytes)
-    })
-}
-
-fn contains(content: &[u8], bytes: &[u8]) -> bool {
-    content.windows(bytes.len()).any(|window| window == bytes)
 }
 
 fn assert_no_secrets(outputs: &[(String, String)]) {
@@ -147,11 +132,11 @@ async fn secrets_never_leak_into_outputs_or_files() {
     // Search the log, state and snapshots. Finding the merely sensitive value proves that the search works.
     let dir = cluster.data_dir(0);
     eventually("the state is on disk", async || {
-        is_on_disk(&dir, SENSITIVE.as_bytes()).then_some(()).ok_or("not yet")
+        is_on_disk(&dir, SENSITIVE).then_some(()).ok_or("not yet")
     })
     .await;
     for secret in [ENCRYPTED, REJECTED[0]] {
-        assert!(!is_on_disk(&dir, secret.as_bytes()), "{secret} is on disk");
+        assert!(!is_on_disk(&dir, secret), "{secret} is on disk");
     }
 }
 
@@ -172,12 +157,10 @@ async fn backup_stays_encrypted_and_needs_original_key() {
     }
     let backup = back_up(&old).await;
     let dir = backups.path().join(old.id.as_str()).join(backup.name);
-    assert!(!is_on_disk(&dir, ENCRYPTED.as_bytes()), "the backup leaks a secret");
+    assert!(!is_on_disk(&dir, ENCRYPTED), "the backup leaks a secret");
     for part in ["snapshot", "log"] {
         // Finding the merely sensitive value proves that the search works.
-        let content = std::fs::read(dir.join(part)).map(|bytes| contains(&bytes, SENSITIVE.as_bytes()));
-        let is_found = content.unwrap_or_else(|_| is_on_disk(&dir.join(part), SENSITIVE.as_bytes()));
-        assert!(is_found, "{part}");
+        assert!(is_on_disk(&dir.join(part), SENSITIVE), "{part}");
     }
 
     let mut new = new_cluster();

@@ -62,12 +62,12 @@ async fn expired_and_foreign_certificates_are_rejected_and_counted() {
         cluster.authority.sign(&parameters)
     };
     assert!(!is_accepted(&cluster, PEER_PORT, Some(&expired(CertificateRole::Node))).await);
-    assert!(!is_accepted(&cluster, INTERNAL_PORT, Some(&expired(CertificateRole::Courier))).await);
+    assert!(!is_accepted(&cluster, INTERNAL_PORT, Some(&expired(CertificateRole::Operator))).await);
     let foreign = TestCa::new().issue(CertificateRole::Node, &cluster.id, cluster.ip(0));
     assert!(!is_accepted(&cluster, PEER_PORT, Some(&foreign)).await);
     let operator = cluster
         .authority
-        .issue(CertificateRole::Courier, &cluster.id, cluster.ip(0));
+        .issue(CertificateRole::Operator, &cluster.id, cluster.ip(0));
     assert!(!is_accepted(&cluster, PEER_PORT, Some(&operator)).await);
     let counted = [
         ("peer", "expired"),

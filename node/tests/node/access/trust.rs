@@ -38,13 +38,13 @@ async fn each_port_accepts_only_its_certificate_kind() {
     let other = Cluster::prepare(Settings::nodes(1));
     let own = &cluster.authority;
     let node = own.issue(CertificateRole::Node, &cluster.id, cluster.ip(0));
-    let operator = own.issue(CertificateRole::Courier, &cluster.id, cluster.ip(0));
+    let operator = own.issue(CertificateRole::Operator, &cluster.id, cluster.ip(0));
     let stranger = TestCa::new();
     for (port, own_kind, other_kind) in [(INTERNAL_PORT, &operator, &node), (PEER_PORT, &node, &operator)] {
         assert!(is_accepted(&cluster, port, Some(own_kind)).await, "port {port}");
         assert!(!is_accepted(&cluster, port, Some(other_kind)).await, "port {port}");
         assert!(!is_accepted(&cluster, port, None).await, "port {port}");
-        for holder in [CertificateRole::Courier, CertificateRole::Node] {
+        for holder in [CertificateRole::Operator, CertificateRole::Node] {
             for (what, issuer, id) in [("CA", &stranger, &cluster.id), ("cluster", own, &other.id)] {
                 let foreign = issuer.issue(holder, id, cluster.ip(0));
                 let accepted = is_accepted(&cluster, port, Some(&foreign)).await;

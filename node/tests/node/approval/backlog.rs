@@ -3,13 +3,13 @@
 use confman_api::limits;
 use serde_json::{Value, json};
 
-use crate::delivery::temporary::with_terms;
+use crate::delivery::temporary::with_options;
 use crate::inheritance::tree::{Tree, reviewed};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn temporary_values_are_refused_at_their_limit_until_some_end() {
     let tree = Tree::new(reviewed(1), json!({})).await;
-    let temporary = |values| with_terms(values, json!({"expiresAfter": "1h"}));
+    let temporary = |values| with_options(values, json!({"expiresAfter": "1h"}));
     let earlier = tree.open(&tree.parent, temporary(json!({"earlier": 1}))).await;
     let values: Value = (1..limits::TEMPORARY_VALUES.value)
         .map(|number| (format!("k{number}"), 1))
@@ -21,7 +21,7 @@ async fn temporary_values_are_refused_at_their_limit_until_some_end() {
     assert!(refused.text.contains(limits::TEMPORARY_VALUES.name), "{}", refused.text);
 
     tree.open(&tree.child, temporary(json!({"other": 1}))).await;
-    let urgent = with_terms(json!({"fix": 1}), json!({"expiresAfter": "1h", "urgent": true}));
+    let urgent = with_options(json!({"fix": 1}), json!({"expiresAfter": "1h", "urgent": true}));
     tree.publish_body(&tree.parent, urgent).await;
     tree.approve_by(&earlier, &["pat"]).await;
     assert_eq!(tree.effective(&tree.parent, "earlier").await, 1);

@@ -3,7 +3,7 @@
 use confman_api::problem::ProblemType;
 use serde_json::{Map, Value, json};
 
-use crate::delivery::temporary::with_terms;
+use crate::delivery::temporary::with_options;
 use crate::inheritance::tree::{Tree, changes, encrypted, users};
 
 fn after(path: &str, request: &Value) -> String {
@@ -62,7 +62,7 @@ async fn preview_equals_view_after_publishing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn preview_lacks_temporary_values_and_is_not_cached() {
     let tree = Tree::parent(json!({})).await;
-    let temporary = with_terms(json!({"debug": true}), json!({"expiresAfter": "1h"}));
+    let temporary = with_options(json!({"debug": true}), json!({"expiresAfter": "1h"}));
     tree.publish_body(&tree.parent, temporary).await;
     for size in [1, 2] {
         let request = tree.open(&tree.parent, changes(json!({"size": size}))).await;

@@ -4,11 +4,11 @@ use confman_api::rollout::{MoveRollout, RolloutStep};
 use confman_core::ids::NamespacePath;
 use serde_json::{Value, json};
 
-use crate::delivery::temporary::{activate, with_terms};
+use crate::delivery::temporary::{activate, with_options};
 use crate::inheritance::tree::{Tree, changes, encrypted, field_values, schema, summaries, warnings};
 
 pub(crate) fn expiring(values: Value) -> Value {
-    with_terms(values, json!({"expiresAfter": "1h"}))
+    with_options(values, json!({"expiresAfter": "1h"}))
 }
 
 async fn publish_temporary(tree: &Tree, values: Value) -> Value {
@@ -67,7 +67,7 @@ fn assert_warns(body: &Value, code: &str, part: &str) {
 async fn reviewer_sees_what_becomes_of_active_switch() {
     let tree = Tree::new(json!({"workflow": {"warnings": "deny"}}), json!({})).await;
     tree.publish(&tree.parent, json!({"auth": true, "pool": 1})).await;
-    let switch = with_terms(json!({"auth": false}), json!({"standby": "auth-off"}));
+    let switch = with_options(json!({"auth": false}), json!({"standby": "auth-off"}));
     let standby = tree.submit_and_approve(&tree.parent, switch).await;
     let activated = activate(&tree, "pat", &standby, json!({})).await;
     assert!(activated.status < 300, "{}", activated.text);

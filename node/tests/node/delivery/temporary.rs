@@ -11,8 +11,8 @@ use crate::harness::http::HttpResponse;
 use crate::inheritance::tree::{Tree, changes, frozen, merged, request_path, reviewed, schema, users};
 use crate::observability::metrics::wait_metric;
 
-pub(crate) fn with_terms(values: Value, terms: Value) -> Value {
-    merged(changes(values), terms)
+pub(crate) fn with_options(values: Value, options: Value) -> Value {
+    merged(changes(values), options)
 }
 
 pub(crate) async fn activate(tree: &Tree, name: &str, standby: &Value, body: Value) -> HttpResponse {
@@ -33,7 +33,7 @@ async fn change_expires_during_freeze_and_leaves_republished_key_alone() {
     let (tree, request) = ahead_of_timer(4, async |timer| {
         let tree = Tree::parent(json!({"workflow": {"minApprovers": 1, "maxUndoWindow": "0s"}})).await;
         tree.publish(&tree.parent, json!({"level": "info", "size": 1})).await;
-        let body = with_terms(
+        let body = with_options(
             json!({"level": "debug", "size": 2, "new": true}),
             json!({"expiresAfter": timer.start()}),
         );
@@ -58,7 +58,7 @@ async fn expiry_that_violates_schema_alerts_until_it_succeeds() {
     let (tree, request) = ahead_of_timer(5, async |timer| {
         let tree = Tree::parent(json!({})).await;
         tree.publish(&tree.parent, json!({"port": 1})).await;
-        let body = with_terms(json!({"host": "db"}), json!({"expiresAfter": timer.start()}));
+        let body = with_options(json!({"host": "db"}), json!({"expiresAfter": timer.start()}));
         let request = tree.publish_body(&tree.parent, body).await;
         let rules = schema(json!({"dependentRequired": {"port": ["host"]}}));
         tree.user("ada")
@@ -81,7 +81,7 @@ async fn urgent_change_passes_freeze_once_those_who_could_lift_it_approve() {
     let tree = Tree::parent(reviewed(1)).await;
     tree.govern(&tree.parent, frozen()).await;
     let ordinary = tree.open(&tree.parent, changes(json!({"size": 1}))).await;
-    let urgent = with_terms(json!({"level": "debug"}), json!({"urgent": true}));
+    let urgent = with_options(json!({"level": "debug"}), json!({"urgent": true}));
     let urgent = tree.open(&tree.parent, urgent).await;
     let id = urgent["id"].as_str().expect("an ID");
     let prospect = async |name: &str| {
@@ -110,7 +110,7 @@ async fn urgent_change_passes_freeze_once_those_who_could_lift_it_approve() {
 async fn urgent_change_awaits_admins_of_frozen_descendant() {
     let tree = Tree::new(reviewed(1), json!({"roles": {"admin": users(&["pia"])}})).await;
     tree.govern(&tree.child, frozen()).await;
-    let urgent = with_terms(json!({"level": "debug"}), json!({"urgent": true}));
+    let urgent = with_options(json!({"level": "debug"}), json!({"urgent": true}));
     let urgent = tree.open(&tree.parent, urgent).await;
     let awaits = async |name: &str| {
         let inbox = tree.user(name).get("/publish-requests?waiting-for=me").await;
@@ -131,7 +131,7 @@ async fn urgent_change_awaits_admins_of_frozen_descendant() {
 async fn publisher_activates_standby_change_repeatedly_and_ends_it() {
     let tree = Tree::parent(reviewed(1)).await;
     tree.publish(&tree.parent, json!({"payments": true})).await;
-    let body = with_terms(
+    let body = with_options(
         json!({"payments": false}),
         json!({"standby": "payments-off", "expiresAfter": "2h"}),
     );
@@ -167,7 +167,7 @@ async fn publisher_activates_standby_change_repeatedly_and_ends_it() {
 async fn standby_change_that_later_value_invalidates_is_reported_at_once() {
     let tree = Tree::parent(reviewed(1)).await;
     tree.publish(&tree.parent, json!({"level": "info"})).await;
-    let body = with_terms(json!({"level": "debug"}), json!({"standby": "debug"}));
+    let body = with_options(json!({"level": "debug"}), json!({"standby": "debug"}));
     let standby = tree.submit_and_approve(&tree.parent, body).await;
     let later = tree.publish_undoable(&tree.parent, json!({"level": "warn"})).await;
     let failure = wait_for(&tree, &standby, "/temporary/failure").await;
@@ -186,7 +186,7 @@ async fn activation_ends_across_leader_change() {
         let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3).fast_elections()).await;
         let leader = cluster.leader().await;
         let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, (leader + 1) % 3, name));
-        let body = with_terms(
+        let body = with_options(
             json!({"payments": false}),
             json!({"namespace": "/", "standby": "payments-off"}),
         );
@@ -210,7 +210,7 @@ async fn activation_ends_across_leader_change() {
 #[tokio::test(flavor = "multi_thread")]
 async fn active_override_lets_no_unreviewed_value_in_behind_it() {
     let tree = Tree::new(json!({}), reviewed(1)).await;
-    let body = with_terms(json!({"level": "debug"}), json!({"standby": "debug"}));
+    let body = with_options(json!({"level": "debug"}), json!({"standby": "debug"}));
     let standby = tree.submit_and_approve(&tree.child, body).await;
     for _ in 0..2 {
         activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
@@ -227,7 +227,7 @@ async fn active_override_lets_no_unreviewed_value_in_behind_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn direct_write_of_temporary_value_makes_it_permanent() {
     let tree = Tree::parent(json!({})).await;
-    let body = with_terms(json!({"level": "debug"}), json!({"expiresAfter": "1h"}));
+    let body = with_options(json!({"level": "debug"}), json!({"expiresAfter": "1h"}));
     tree.publish_body(&tree.parent, body).await;
     tree.write(&tree.parent, "level", json!("debug"))
         .await
@@ -239,7 +239,7 @@ async fn direct_write_of_temporary_value_makes_it_permanent() {
 #[tokio::test(flavor = "multi_thread")]
 async fn standby_key_that_has_become_namespace_is_not_activated() {
     let tree = Tree::parent(reviewed(1)).await;
-    let body = with_terms(json!({"child": 1}), json!({"standby": "one"}));
+    let body = with_options(json!({"child": 1}), json!({"standby": "one"}));
     let standby = tree.submit_and_approve(&tree.parent, body).await;
     tree.create(&tree.child, json!({})).await.assert_status(200);
     activate(&tree, "pat", &standby, json!({})).await.assert_status(409);

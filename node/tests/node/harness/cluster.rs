@@ -370,7 +370,7 @@ impl Cluster {
     fn operator_client_for(&self, endpoints: Vec<String>) -> OperatorClient {
         let identity = self
             .authority
-            .issue(CertificateRole::Courier, &self.id, IpAddr::V4(Ipv4Addr::LOCALHOST));
+            .issue(CertificateRole::Operator, &self.id, IpAddr::V4(Ipv4Addr::LOCALHOST));
         let options = OperatorClientOptions {
             endpoints,
             ca_pem: self.authority.certificate().into_bytes(),

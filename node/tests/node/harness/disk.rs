@@ -17,12 +17,24 @@ pub(crate) fn marker(name: &str) -> String {
     text
 }
 
-fn list_files(dir: &Path) -> Vec<PathBuf> {
+fn list_files(path: &Path) -> Vec<PathBuf> {
+    if !path.is_dir() {
+        return vec![path.to_owned()];
+    }
     // A running node deletes files meanwhile.
-    let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|it| it.path());
-    paths
-        .flat_map(|path| if path.is_dir() { list_files(&path) } else { vec![path] })
-        .collect()
+    let entries = fs::read_dir(path).into_iter().flatten().flatten();
+    entries.flat_map(|entry| list_files(&entry.path())).collect()
+}
+
+fn has_any(file: &Path, texts: &[impl AsRef<str>]) -> bool {
+    let bytes = fs::read(file).unwrap_or_default();
+    let content = String::from_utf8_lossy(&bytes);
+    texts.iter().any(|text| content.contains(text.as_ref()))
+}
+
+/// Whether the file at `path`, or one below it, has `text`.
+pub(crate) fn is_on_disk(path: &Path, text: &str) -> bool {
+    list_files(path).iter().any(|file| has_any(file, &[text]))
 }
 
 /// Lists the files below `dir` that have one of `markers`. Half of one is enough, since a block may end within it.
@@ -32,10 +44,8 @@ pub(crate) fn files_with(dir: &Path, markers: &[String]) -> Vec<PathBuf> {
         [first.to_owned(), second.to_owned(), STANDARD.encode(first)]
     });
     let forms: Vec<String> = forms.collect();
-    let has_marker = |path: &PathBuf| {
-        let bytes = fs::read(path).unwrap_or_default();
-        let text = String::from_utf8_lossy(&bytes);
-        forms.iter().any(|form| text.contains(form.as_str()))
-    };
-    list_files(dir).into_iter().filter(has_marker).collect()
+    list_files(dir)
+        .into_iter()
+        .filter(|file| has_any(file, &forms))
+        .collect()
 }

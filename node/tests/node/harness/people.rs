@@ -124,7 +124,7 @@ impl Stamper {
             to_version: None,
             draft: None,
             more: Vec::new(),
-            terms: confman_core::publish_request::PublishingOptions::default(),
+            options: confman_core::publish_request::PublishingOptions::default(),
             expected_revision: None,
             amends: None,
             reverts: None,

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::access::identity::{TokenIssuer, cluster_with_settings};
-use crate::delivery::temporary::with_terms;
+use crate::delivery::temporary::with_options;
 use crate::harness::bodies::request_path;
 use crate::harness::cluster::{Cluster, Settings};
 
@@ -137,7 +137,7 @@ async fn activation_after_a_jump_warns_that_it_ends_early() {
     let tokens = TokenIssuer::new();
     let (cluster, clock) = Box::pin(start(&tokens, 1)).await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
-    let body = with_terms(json!({"pay": false}), json!({"namespace": "/apps", "standby": "off"}));
+    let body = with_options(json!({"pay": false}), json!({"namespace": "/apps", "standby": "off"}));
     let submitted = ada.post("/publish-requests", body).await;
     submitted.assert_status(201);
     let standby = submitted.json();

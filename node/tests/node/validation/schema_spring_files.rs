@@ -3,7 +3,7 @@
 use confman_launcher::timer::ahead_of_timer;
 use serde_json::{Value, json};
 
-use crate::delivery::temporary::{activate, wait_for, with_terms};
+use crate::delivery::temporary::{activate, wait_for, with_options};
 use crate::inheritance::tree::{Tree, assert_violates, reviewed, schema, undoable, warnings};
 
 /// A key, its value that the schemas refuse, and one that they accept.
@@ -57,7 +57,7 @@ async fn assert_expiry_waits((key, bad, good): (&str, &str, &str)) {
     let (tree, request) = ahead_of_timer(5, async |timer| {
         let tree = Tree::parent(json!({})).await;
         tree.publish(&tree.parent, json!({key: bad})).await;
-        let body = with_terms(json!({key: good}), json!({"expiresAfter": timer.start()}));
+        let body = with_options(json!({key: good}), json!({"expiresAfter": timer.start()}));
         let request = tree.publish_body(&tree.parent, body).await;
         tree.govern(&tree.parent, short_user()).await;
         (tree, request)
@@ -81,7 +81,7 @@ async fn activation_obeys_a_newer_schema() {
     for (key, bad, good) in [KEY, FILE] {
         let tree = Tree::parent(reviewed(1)).await;
         tree.publish(&tree.parent, json!({key: good})).await;
-        let body = with_terms(json!({key: bad}), json!({"standby": "admin"}));
+        let body = with_options(json!({key: bad}), json!({"standby": "admin"}));
         let standby = tree.submit_and_approve(&tree.parent, body).await;
         tree.govern(&tree.parent, short_user()).await;
         assert_violates(&activate(&tree, "pat", &standby, json!({})).await, "maxLength");

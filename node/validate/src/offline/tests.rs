@@ -303,7 +303,7 @@ fn unportable_text_is_denied_from_version_six_unless_urgent() {
         record.version = version;
         cluster.state.commit(vec![Change::PutCluster(record)]);
         let mut change = spec("a", "app.yml", "a: 1\n\t\nb: 2\n");
-        change.terms.urgent = is_urgent;
+        change.options.urgent = is_urgent;
         match cluster.submit("confman", change) {
             Ok(report) => {
                 assert!(!is_denied);

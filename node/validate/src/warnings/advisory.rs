@@ -96,7 +96,7 @@ impl Validator {
         warnings.extend(self.client_warnings(state, edit, effect, may_read)?);
         warnings.extend(self.escaping_edit_warnings(state, &request.namespace, edit));
 
-        let has_undo = request.terms.allows_undo();
+        let has_undo = request.options.allows_undo();
         // The rest needs the descendants' schemas, which are costly to load. It concerns only a request that can be
         // undone or expires, and a secret that descendants inherit.
         if !has_undo && (effect.descendants().is_empty() || !request.has_masked_values()) {
@@ -111,7 +111,7 @@ impl Validator {
         }
 
         // The remaining warnings are about a later undo or expiry.
-        let (ending, refusal) = if request.terms.expires_after.is_some() {
+        let (ending, refusal) = if request.options.expires_after.is_some() {
             (
                 "its expiry",
                 "this change can never expire, and an undo will be refused",
@@ -288,19 +288,19 @@ fn auto_undo_warning(
     is_projected: bool,
     has_late_undo: bool,
 ) -> Option<Warning> {
-    let window = request.terms.undo_window.filter(|_| request.terms.auto_undo)?;
+    let window = request.options.undo_window.filter(|_| request.options.auto_undo)?;
     let (key, namespace) = (
         request.effective_changes().next()?.key,
         effect.own_view().lineage().first()?,
     );
 
-    let (safeguards, path) = (namespace.settings.safeguards(), &namespace.path);
+    let (rollout_settings, path) = (namespace.settings.rollout_settings(), &namespace.path);
     // The operator runs rollouts and watches only for namespaces managed by a `ConfigNamespace` object.
     let is_managed = namespace.claim.is_some();
     // The operator sets `SOAK_LABEL` if there is any rollout, even one of only projections, which never sees a secret.
     // `has_watch` is `spec.watch` or `spec.rollout`, which monitor any change.
     let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
-    let has_watch = is_managed && (safeguards.watch.is_some() || safeguards.rollout.is_some());
+    let has_watch = is_managed && (rollout_settings.watch.is_some() || rollout_settings.rollout.is_some());
 
     let (code, message) = if has_watch || (has_rollout && is_projected) {
         // With `Feature::LateUndo`, an automatic undo outlasts the request's own window, so the namespace's maximum is
@@ -311,7 +311,7 @@ fn auto_undo_warning(
         } else {
             ("the undo window", window)
         };
-        let watched = Some(safeguards.longest_monitoring_period()).filter(|watched| window <= *watched)?;
+        let watched = Some(rollout_settings.longest_monitoring_period()).filter(|watched| window <= *watched)?;
         let message = format!(
             "{limit} of {window} ends while the change is still watched, for at least {watched}; a later failure \
              undoes nothing"
@@ -320,7 +320,7 @@ fn auto_undo_warning(
     } else {
         // Warn only if the requester asked for `autoUndo`. The default from `workflow.autoUndo` also reaches namespaces
         // that nothing monitors.
-        request.spec().filter(|spec| spec.terms.auto_undo)?;
+        request.spec().filter(|spec| spec.options.auto_undo)?;
         let why = if has_rollout {
             "rollouts do not project secrets".to_owned()
         } else {

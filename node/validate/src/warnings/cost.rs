@@ -71,7 +71,7 @@ impl Validator {
         // loading which keys are secret, checking descendants, checking this or another standby change, the handover of
         // a Consul folder (`created_over_keys`), changes in a rollout, and the key's earlier failures (`outcomes`).
         let is_simple = is_small(change.value)
-            && !request.terms.allows_undo()
+            && !request.options.allows_undo()
             && written_list(change.key, change.value).is_none()
             && self
                 .cached_schemas(view.namespaces(), namespace)

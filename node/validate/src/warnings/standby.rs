@@ -55,7 +55,7 @@ pub(super) fn request_warnings<V: Snapshot>(
         .map(|change| (change.key, change.value))
         .collect();
     let mut warnings = overridden_activations(view, path, &values)?;
-    if request.terms.expires_after.is_none() {
+    if request.options.expires_after.is_none() {
         warnings.extend(value_warnings(gate, path, &values, may_read)?);
     } else {
         // A temporary file or object does not show by its name that it covers a switch.
@@ -418,7 +418,7 @@ fn list_usable<V: Snapshot>(view: &V, path: &NamespacePath) -> Result<Vec<Publis
 fn warning(key: &ConfigKey, standby: &PublishRequest, consequence: &str, may_read: MayRead<'_>) -> Warning {
     let object = standby.object.as_ref().map(|object| object.name.as_str());
     let (request, path) = (request_name(&standby.id, object), &standby.namespace);
-    let message = match standby.terms.standby.filter(|_| may_read(path)) {
+    let message = match standby.options.standby.filter(|_| may_read(path)) {
         Some(name) => format!("the standby change {name} in {path} ({request}) {consequence}"),
         None => format!("a standby change in another namespace {consequence}"),
     };

@@ -47,7 +47,7 @@ pub(super) fn hidden_change_warnings(
     names: &dyn RequestNames,
 ) -> Vec<Warning> {
     let mut warnings = Vec::new();
-    if request.terms.standby.is_some() {
+    if request.options.standby.is_some() {
         return warnings;
     }
     let mut seen = BTreeSet::new();
@@ -105,7 +105,7 @@ fn replacement_warnings<V: Snapshot>(
 ) -> Result<Vec<Warning>, V::Error> {
     let mut warnings = Vec::new();
     // Approving a standby change publishes nothing.
-    if request.terms.standby.is_some() {
+    if request.options.standby.is_some() {
         return Ok(warnings);
     }
 
@@ -114,12 +114,12 @@ fn replacement_warnings<V: Snapshot>(
     for layer in stack.layers() {
         let Some(temporary) = &layer.temporary else { break };
         // A temporary value that ends before the request is published is not replaced by it.
-        if matches!(temporary.cause, Cause::Temporary(end) if request.terms.publish_at > Some(end)) {
+        if matches!(temporary.cause, Cause::Temporary(end) if request.options.publish_at > Some(end)) {
             continue;
         }
 
         let is_carried = carried.iter().any(|other| other.change.index == layer.index);
-        let consequence = if request.terms.expires_after.is_some() {
+        let consequence = if request.options.expires_after.is_some() {
             "covers a temporary value for as long as it lasts"
         } else if is_secret {
             "replaces a temporary value for good"
@@ -160,7 +160,7 @@ fn unfinished_warnings<V: Snapshot>(
     change: &RequestedChange<'_>,
     stack: &Stack,
 ) -> Result<Vec<Warning>, V::Error> {
-    let is_permanent = request.terms.expires_after.is_none() && request.terms.standby.is_none();
+    let is_permanent = request.options.expires_after.is_none() && request.options.standby.is_none();
     // Only a permanent request discards anything, and only a change that is neither temporary nor failed (`is_passing`)
     // was meant to stay.
     if !is_permanent || stack.changes().all(|unsettled| unsettled.is_passing()) {
@@ -189,7 +189,7 @@ fn was_temporary_warning<V: Snapshot>(
     request: &PublishRequest,
     change: &RequestedChange<'_>,
 ) -> Result<Option<Warning>, V::Error> {
-    let Some(number) = change.to_version.filter(|_| request.terms.expires_after.is_none()) else {
+    let Some(number) = change.to_version.filter(|_| request.options.expires_after.is_none()) else {
         return Ok(None);
     };
     let target = state.temporary_version(&request.namespace, change.key, number)?;

@@ -90,7 +90,7 @@ impl Proposal<'_> {
             reverts,
             reason: args.reason.clone(),
             on_behalf_of: args.on_behalf_of.iter().cloned().collect(),
-            ..ChangeSetBody::new(namespace.clone()).with_terms(args.terms.into())
+            ..ChangeSetBody::new(namespace.clone()).with_options(args.publishing.into())
         })
     }
 

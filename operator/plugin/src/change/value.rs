@@ -14,7 +14,7 @@ use confman_translate as translate;
 use serde_json::{Value, json};
 
 use crate::change::infer::{InputParser, ValueTypeFlags};
-use crate::change::terms::TermOptions;
+use crate::change::publishing::PublishingFlags;
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::failure::{Failure, FailureKind};
@@ -44,7 +44,7 @@ pub(crate) struct ChangeArgs {
     pub(crate) request: RequestArgs,
 }
 
-/// The request's options other than its values: reason, precondition, co-authors and terms.
+/// What a request has besides its values: reason, precondition, co-authors and publishing options.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct RequestArgs {
     /// Reason for the change, shown to reviewers and recorded in the audit log.
@@ -57,7 +57,7 @@ pub(crate) struct RequestArgs {
     #[arg(long, value_name = "USER")]
     pub(crate) on_behalf_of: Vec<String>,
     #[command(flatten)]
-    pub(crate) terms: TermOptions,
+    pub(crate) publishing: PublishingFlags,
 }
 
 impl ChangeArgs {
@@ -183,7 +183,7 @@ impl RequestArgs {
         if !self.on_behalf_of.is_empty() {
             spec["onBehalfOf"] = json!(self.on_behalf_of);
         }
-        self.terms.add_to_spec(&mut spec);
+        self.publishing.add_to_spec(&mut spec);
         let spec: PublishRequestSpec = serde_json::from_value(spec)
             .map_err(|error| FailureKind::Usage.with_message(format!("the request is not valid: {error}")))?;
         let content =

@@ -19,7 +19,7 @@ use serde::Serialize;
 use super::key_path::{self, Purpose};
 use crate::backend::{self, Backend};
 use crate::candidates;
-use crate::change::terms::parse_past_time;
+use crate::change::publishing::parse_past_time;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;

@@ -21,7 +21,7 @@ use crate::backend::lookup::connect_to_request;
 use crate::backend::{Backend, Target, http_api, kubernetes};
 use crate::change::editor::Editor;
 use crate::change::merge;
-use crate::change::terms::TermOptions;
+use crate::change::publishing::PublishingFlags;
 use crate::change::value::infer_value;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
@@ -57,7 +57,7 @@ pub(crate) struct Amend {
     #[arg(short, long)]
     reason: Option<String>,
     #[command(flatten)]
-    terms: TermOptions,
+    publishing: PublishingFlags,
     #[command(flatten)]
     wait: WaitArgs,
 }
@@ -73,7 +73,7 @@ impl Amend {
             no_edit: true,
             overwrite: false,
             reason: None,
-            terms: TermOptions::default(),
+            publishing: PublishingFlags::default(),
             wait: WaitArgs {
                 wait: None,
                 timeout: None,
@@ -158,7 +158,7 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
             reason: args.reason.clone().or_else(|| request.reason.clone()),
             // A published request has no revisions, so an undone one begins anew.
             amends: request.undone.is_none().then(|| id.clone()),
-            ..ChangeSetBody::new(live.path.clone()).with_terms(args.terms.or(request.terms()))
+            ..ChangeSetBody::new(live.path.clone()).with_options(args.publishing.or(request.options()))
         };
 
         let failed = |error| nodes.to_failure(&format!("amend {}", args.name), &error);

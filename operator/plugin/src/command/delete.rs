@@ -230,7 +230,7 @@ fn require_own_key(view: &EffectiveView, key: &ConfigKey) -> Result<(), Failure>
 
 /// Refuses options such as `--publish-at` for a deletion that can take effect at once.
 fn check_no_request_options(args: &ChangeSetArgs) -> Result<(), Failure> {
-    if PublishingOptions::from(args.terms) != PublishingOptions::default() || args.wait.wait.is_some() {
+    if PublishingOptions::from(args.publishing) != PublishingOptions::default() || args.wait.wait.is_some() {
         return Err(FailureKind::Usage
             .with_message("--wait and the publishing options apply only to keys; leave them out, or use --all"));
     }

@@ -10,14 +10,14 @@ use confman_api::ids::Timestamp;
 use confman_api::namespace::Freeze;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::ConfigNamespace;
-use confman_translate::terms::FROZEN;
+use confman_translate::publishing::FROZEN;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use super::onboard::is_applied_by_gitops;
 use crate::backend::{Backend, Target, http_api};
 use crate::candidates;
-use crate::change::terms::parse_future_time;
+use crate::change::publishing::parse_future_time;
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;

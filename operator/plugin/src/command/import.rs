@@ -253,7 +253,7 @@ async fn plan_changes(
         view.warn_about_mixed_lists();
         Vec::new()
     } else {
-        let is_urgent = args.change_set.terms.urgent;
+        let is_urgent = args.change_set.publishing.urgent;
         Box::pin(add_withheld_values(view, imported, is_urgent, &mut listed)).await?
     };
 

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::key_path::{self, Purpose};
 use crate::backend::Backend;
-use crate::change::terms;
+use crate::change::publishing;
 use crate::change::value::{ChangeArgs, is_preserved_by_kubectl};
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
@@ -78,7 +78,7 @@ async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet,
     let request_args = &args.change.request;
     let mut spec = json!({"namespaceRef": {"name": object}, "reason": request_args.reason, "onBehalfOf": request_args.on_behalf_of});
     spec["prune"] = json!(true);
-    request_args.terms.add_to_spec(&mut spec);
+    request_args.publishing.add_to_spec(&mut spec);
     let invalid =
         |error: &dyn std::fmt::Display| FailureKind::Usage.with_message(format!("the ConfigSet is not valid: {error}"));
     let mut spec: ConfigSetSpec = serde_json::from_value(spec).map_err(|error| invalid(&error))?;
@@ -95,7 +95,7 @@ async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet,
         }
     }
     let mut set = ConfigSet::new(args.name.as_ref().unwrap_or(&object), spec);
-    config_set::classify_write(None, &set, "", terms::now()).map_err(|error| invalid(&error))?;
+    config_set::classify_write(None, &set, "", publishing::now()).map_err(|error| invalid(&error))?;
     set.metadata.namespace.clone_from(&options.namespace);
     Ok(set)
 }

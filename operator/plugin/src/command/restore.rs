@@ -15,7 +15,7 @@ use crate::backend::lookup::FoundRequest;
 use crate::backend::{Backend, Target, parse_namespace};
 use crate::change::editor::Editor;
 use crate::change::proposal::{Proposal, planned_revert};
-use crate::change::terms::parse_past_time;
+use crate::change::publishing::parse_past_time;
 use crate::change::value::RequestArgs;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
@@ -214,7 +214,7 @@ pub(crate) async fn restore(options: &Options, args: &Restore) -> Result<(), Fai
 fn body_with_options(namespace: NamespacePath, args: &RequestArgs) -> ChangeSetBody {
     ChangeSetBody {
         reason: args.reason.clone(),
-        ..ChangeSetBody::new(namespace).with_terms(args.terms.into())
+        ..ChangeSetBody::new(namespace).with_options(args.publishing.into())
     }
 }
 

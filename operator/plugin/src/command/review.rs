@@ -154,7 +154,7 @@ async fn show_object(connection: &Connection, name: &str, object: &PublishReques
     unknown::warn(name, &unknown_content);
     view::print_object(connection, object, &namespace, Comments::All).await?;
     // Do not recompute the digest of a finished request: it was checked at decision time, under the rules of that time.
-    // Unknown terms are part of the digest, so a mismatch would be a false alarm.
+    // Unknown options are part of the digest, so a mismatch would be a false alarm.
     if is_final(object) || !unknown_content.is_empty() {
         Ok(())
     } else {

@@ -22,7 +22,7 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 
 use crate::backend::{self, Target};
-use crate::change::terms;
+use crate::change::publishing;
 use crate::client::cluster::refers_to;
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
@@ -166,7 +166,7 @@ async fn collect_changes(
     }
 
     for request in requests {
-        if let Some(end) = crate::request::outcome::expires_at(request).filter(|end| *end > terms::now()) {
+        if let Some(end) = crate::request::outcome::expires_at(request).filter(|end| *end > publishing::now()) {
             let target = format_target(&request.spec.namespace_ref.name, request);
             report
                 .expiring

@@ -11,7 +11,7 @@ use super::key_path::{self, KeyFlag, Purpose};
 use crate::backend::{Backend, http_api, kubernetes};
 use crate::change::draft;
 use crate::change::proposal::Proposal;
-use crate::change::terms::TermOptions;
+use crate::change::publishing::PublishingFlags;
 use crate::change::value::{ChangeArgs, RequestArgs, object_name_and_key};
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
@@ -46,7 +46,7 @@ pub(crate) struct ChangeSetArgs {
     #[arg(short, long)]
     reason: Option<String>,
     #[command(flatten)]
-    pub(super) terms: TermOptions,
+    pub(super) publishing: PublishingFlags,
     #[command(flatten)]
     pub(crate) wait: WaitArgs,
 }
@@ -54,13 +54,13 @@ pub(crate) struct ChangeSetArgs {
 impl ChangeSetArgs {
     /// Returns whether a key that already has the requested value, as `live`, can be left out of the request.
     pub(super) fn may_skip(&self, live: &EffectiveValueView) -> bool {
-        !self.terms.is_for_later() && live.expires_at.is_none()
+        !self.publishing.is_for_later() && live.expires_at.is_none()
     }
 
     pub(super) fn to_request_args(&self, default_reason: Option<&str>) -> RequestArgs {
         RequestArgs {
             reason: self.reason.as_deref().or(default_reason).map(str::to_owned),
-            terms: self.terms,
+            publishing: self.publishing,
             ..RequestArgs::default()
         }
     }

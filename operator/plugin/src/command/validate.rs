@@ -91,7 +91,7 @@ pub(crate) fn run(options: &Options, args: &Validate) -> Result<(), Failure> {
             uid: None,
             groups: options.impersonate_groups.clone(),
         },
-        now: crate::change::terms::now(),
+        now: crate::change::publishing::now(),
     };
     let mut results = simulate::run(&input)?;
     results.finish(args.strict);

@@ -46,7 +46,7 @@ fn render(caller: &WhoamiView) -> String {
         CredentialKind::KubernetesLogin => "Kubernetes login",
         CredentialKind::ApiKey => "API key",
         CredentialKind::BearerToken => "bearer token",
-        CredentialKind::ClientCertificate | CredentialKind::Courier => "client certificate",
+        CredentialKind::ClientCertificate | CredentialKind::Operator => "client certificate",
         CredentialKind::Nothing => "none",
         CredentialKind::Unknown => "unknown",
     };

@@ -138,14 +138,14 @@ fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
     let mut changes = Vec::new();
     if let Some(since) = &view.since {
         let seen = if since.seen { ", your last look" } else { "" };
-        let terms = if since.terms_changed {
+        let options = if since.options_changed {
             "other publishing options, and "
         } else {
             ""
         };
         let earlier = view.revisions.iter().find(|revision| revision.id == since.id);
         let name = request_name(&since.id, earlier.and_then(|revision| revision.name.as_deref()));
-        changes.push(format!("{name}{seen}: {terms}{} of the keys", since.keys.len()));
+        changes.push(format!("{name}{seen}: {options}{} of the keys", since.keys.len()));
         let diffs = since.keys.iter();
         changes.extend(diffs.map(|it| format!("@ {}\n{}", it.key.shown(), render_full(&it.diff).trim_end())));
     }

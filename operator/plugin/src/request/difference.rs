@@ -10,7 +10,7 @@ use confman_api::config::ConfigValueView;
 use confman_api::diff::{BinaryView, DiffView};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::publish_request::{GovernanceChange, ImpactView, KeyChange, PublishRequestView};
-use confman_api::safeguards::SAFEGUARDS_LABEL;
+use confman_api::rollout_settings::SAFEGUARDS_LABEL;
 use confman_api::text::is_file;
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest};

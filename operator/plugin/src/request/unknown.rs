@@ -1,4 +1,4 @@
-//! Finds the terms and changes of a request that come from a newer release. The plugin cannot show them, so it does not
+//! Finds the options and changes of a request that come from a newer release. The plugin cannot show them, so it does not
 //! approve, publish or amend such a request.
 
 use std::collections::BTreeSet;

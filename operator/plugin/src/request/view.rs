@@ -10,7 +10,7 @@ use confman_api::names::request_name;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView, PublishingOptions};
 use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED, PublishRequest, PublishRequestStatus};
-use confman_translate::{request_spec, terms};
+use confman_translate::{publishing, request_spec};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
@@ -44,7 +44,7 @@ pub(crate) struct RequestView {
     /// co-authors, while the nodes know all contributors.
     co_authors: (&'static str, String),
     reason: Option<String>,
-    terms: PublishingOptions,
+    options: PublishingOptions,
     approvals: String,
     approval_details: ApprovalDetails,
     impact: Option<String>,
@@ -74,7 +74,7 @@ impl RequestView {
             requester: format!("{}, {} ago", requester(object), request_age(object, now)),
             co_authors: ("On behalf of", spec.on_behalf_of.join(", ")),
             reason: spec.reason.clone(),
-            terms: terms::effective_terms(object).unwrap_or_default(),
+            options: publishing::effective_options(object).unwrap_or_default(),
             approvals: if status.required_approvals == Some(0) {
                 UNREVIEWED.to_owned()
             } else {
@@ -118,7 +118,7 @@ impl RequestView {
             requester: request.requested_by.to_string(),
             co_authors: ("Contributors", comma_separated(others)),
             reason: request.reason.clone(),
-            terms: request.terms(),
+            options: request.options(),
             approvals: response_approvals(request, ""),
             approval_details: ApprovalDetails::from_response(request),
             impact: review.and_then(|review| review.impact.as_ref()).map(format_impact),
@@ -142,7 +142,7 @@ impl RequestView {
             ("Requested by", self.requester),
             self.co_authors,
             ("Reason", self.reason.unwrap_or_default()),
-            ("Options", terms::describe(self.terms).unwrap_or_default()),
+            ("Options", publishing::describe(self.options).unwrap_or_default()),
             ("Pull requests", self.approval_details.pull_requests.join("\n")),
             ("Approvals", self.approvals),
             ("Still needs", self.approval_details.missing.join("\n")),
@@ -155,28 +155,28 @@ impl RequestView {
             + "\n"
             + &self.diff.render()
             + &warnings::render(&self.warnings)
-            + &warnings::render(&consequences(self.terms))
+            + &warnings::render(&consequences(self.options))
     }
 }
 
 /// Spells out what an approval allows beyond publishing the values once.
-fn consequences(terms: PublishingOptions) -> Vec<String> {
+fn consequences(options: PublishingOptions) -> Vec<String> {
     let urgent = "urgent: it goes ahead of other changes, soaks only briefly, and may pass a freeze";
-    let limit = terms
+    let limit = options
         .expires_after
         .map(|longest| format!(", for up to {longest} each time"));
-    let temporary = match terms.standby {
+    let temporary = match options.standby {
         Some(_) => Some(format!(
             "standby: any reviewer can activate it alone, repeatedly{}",
             limit.unwrap_or_default()
         )),
-        None => terms
+        None => options
             .expires_after
             .map(|period| format!("temporary: it is taken back {period} after it is published")),
     };
     temporary
         .into_iter()
-        .chain(terms.urgent.then(|| urgent.to_owned()))
+        .chain(options.urgent.then(|| urgent.to_owned()))
         .collect()
 }
 
@@ -406,7 +406,11 @@ fn response_hold_reason(request: &PublishRequestView) -> Option<&str> {
 
 fn response_undo_summary(request: &PublishRequestView) -> Option<String> {
     let undone = request.undone.as_ref()?;
-    Some(terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref()))
+    Some(publishing::describe_undo(
+        &undone.by,
+        &undone.at,
+        undone.comment.as_deref(),
+    ))
 }
 
 /// Whether a request is shown as unreviewed.

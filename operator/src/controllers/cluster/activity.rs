@@ -74,9 +74,9 @@ fn is_ready(cluster: &ConfmanCluster) -> bool {
 
 /// Returns what is known of `cluster` without the API server, or `None` if a node does not answer.
 async fn read_state(cluster: &ConfmanCluster, context: &Context) -> Option<State> {
-    let client = tokio::time::timeout(NODE_QUERY_TIMEOUT, context.node_clients().get(cluster));
+    let client = tokio::time::timeout(NODE_QUERY_TIMEOUT, context.node_clients.get(cluster));
     let client = client.await.ok()?.ok()?;
-    let nodes = context.node_clients().addresses(cluster, node_count(cluster));
+    let nodes = context.node_clients.addresses(cluster, node_count(cluster));
     let statuses = join_all(nodes.iter().map(|node| fetch_node_status(&client, node))).await;
     let mut statuses = statuses.into_iter().collect::<Option<Vec<_>>>()?;
     let violation = context.guards.violation_in(&cluster.namespace()?);

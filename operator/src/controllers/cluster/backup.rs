@@ -40,8 +40,8 @@ pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
         return;
     };
     let (cluster, pod) = (observed.cluster.name_any(), &leader.pod);
-    let client = context.node_clients().get(&observed.cluster).await;
-    let Ok(Ok(client)) = client.map(|client| client.for_endpoint(leader.internal_url())) else {
+    let client = context.node_clients.get(&observed.cluster).await;
+    let Ok(Ok(client)) = client.map(|client| client.for_endpoint(&leader.internal_url)) else {
         return;
     };
     match client.begin_backup().await {

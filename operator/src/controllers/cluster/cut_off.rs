@@ -28,7 +28,7 @@ pub(crate) async fn run(context: SharedContext, stop: CancellationToken) {
     let mut ticks = interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {
-        let clusters = context.stores().clusters.state();
+        let clusters = context.stores.clusters.state();
         let mut checks = Vec::new();
         for cluster in &clusters {
             // With fewer than three nodes, no quorum exists without one of them.
@@ -42,10 +42,10 @@ pub(crate) async fn run(context: SharedContext, stop: CancellationToken) {
 
 async fn check_cluster(cluster: &ConfmanCluster, context: &Context) {
     // The reconcile reports a client that cannot be built.
-    let Ok(Ok(client)) = timeout(NODE_QUERY_TIMEOUT, context.node_clients().get(cluster)).await else {
+    let Ok(Ok(client)) = timeout(NODE_QUERY_TIMEOUT, context.node_clients.get(cluster)).await else {
         return;
     };
-    let nodes = context.node_clients().addresses(cluster, node_count(cluster));
+    let nodes = context.node_clients.addresses(cluster, node_count(cluster));
     let statuses = join_all(nodes.iter().map(|node| fetch_node_status(&client, node))).await;
     let mut requests = Vec::new();
     for ordinal in plan(&statuses) {
@@ -75,7 +75,7 @@ fn plan(statuses: &[Option<NodeStatus>]) -> Vec<usize> {
 }
 
 async fn request_leave(cluster: &ConfmanCluster, client: &OperatorClient, node: &NodeAddress) {
-    let Ok(node_client) = client.for_endpoint(node.internal_url()) else {
+    let Ok(node_client) = client.for_endpoint(&node.internal_url) else {
         return;
     };
     let error = match timeout(NODE_QUERY_TIMEOUT, node_client.leave_service()).await {

@@ -45,7 +45,7 @@ pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context)
             Step::IssueNodeCertificates => secrets.issue_node_certificates(observed).await?,
             Step::IssueClientCertificate => {
                 secrets.issue_client_certificate().await?;
-                context.node_clients().by_uid.forget(&observed.uid());
+                context.node_clients.by_uid.forget(&observed.uid());
             }
             Step::CreateBootstrapToken => secrets.create_bootstrap_token(observed).await?,
             Step::WriteDeclaredAccess => secrets.write_declared_access(observed, context).await?,
@@ -86,7 +86,7 @@ async fn bootstrap(
     context: &Context,
     result: &mut ExecutionResult,
 ) -> Result<(), Error> {
-    let client = context.node_clients().get(&observed.cluster).await?;
+    let client = context.node_clients.get(&observed.cluster).await?;
     match client.initialise(request).await {
         Ok(recorded) => {
             let (term, index) = (recorded.position.term, recorded.position.index);
@@ -108,7 +108,7 @@ async fn retire_stamp_key(
     observed: &Observed,
     context: &Context,
 ) -> Result<(), Error> {
-    let client = context.node_clients().get(&observed.cluster).await?;
+    let client = context.node_clients.get(&observed.cluster).await?;
     let (cluster, key_id) = (observed.cluster.name_any(), &order.statement.key_id);
     match client.retire_stamp_key(&RetireStampKey { order: order.clone() }).await {
         Ok(_) => tracing::info!(cluster, key_id, "retired a stamp key"),
@@ -127,7 +127,7 @@ async fn register_stamp_key(
     observed: &Observed,
     context: &Context,
 ) -> Result<(), Error> {
-    let client = context.node_clients().get(&observed.cluster).await?;
+    let client = context.node_clients.get(&observed.cluster).await?;
     let result = client.register_stamp_key(&RegisterStampKey { key: key.clone() }).await;
     let (cluster, key_id) = (observed.cluster.name_any(), &key.statement.key.key_id);
     match result {

@@ -75,7 +75,7 @@ pub(super) async fn reconcile_governance(observed: &Observed, context: &Context)
     if !is_reachable || context.guards.violation().is_some() {
         return None;
     }
-    let client = context.node_clients().get(&observed.cluster).await.ok()?;
+    let client = context.node_clients.get(&observed.cluster).await.ok()?;
     match reconcile_with_client(&observed.cluster, &client, context).await {
         Ok(result) => Some(result),
         Err(error) => {
@@ -121,7 +121,7 @@ async fn relay_spec_and_reviews(
     context: &Context,
     result: &mut GovernanceResult,
 ) -> Result<(), Error> {
-    let (uid, cache) = (cluster.uid().unwrap_or_default(), context.result_cache());
+    let (uid, cache) = (cluster.uid().unwrap_or_default(), &context.result_cache);
     let signer = StampSigner::new(cluster, client, context);
 
     match plan(cluster, &result.live) {

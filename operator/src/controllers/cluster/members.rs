@@ -53,7 +53,7 @@ impl<'a> Membership<'a> {
     pub(crate) fn leader_url(&self) -> Option<&'a str> {
         let is_leader = |ordinal: &usize| self.is_leader(*ordinal);
         let ordinal = (0..self.observed.nodes.len()).find(is_leader)?;
-        Some(self.observed.nodes[ordinal].internal_url())
+        Some(&self.observed.nodes[ordinal].internal_url)
     }
 
     /// Whether no member is joining or leaving, and the cluster is not waiting to grow to three members.

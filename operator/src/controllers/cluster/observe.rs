@@ -59,7 +59,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     let id = resolve_cluster_id(cluster, ca_secret);
     let stateful_set = get_stateful_set(&names, context).await?;
     let pod_count = node_count(cluster).max(stateful_set.as_ref().map_or(0, spec_replicas));
-    let addresses = context.node_clients().addresses(cluster, pod_count);
+    let addresses = context.node_clients.addresses(cluster, pod_count);
     let (claims, has_claims) = volumes::observe(&names, addresses.len(), context).await?;
 
     let certificate_state = |secret: Option<&Secret>, nodes, hosts| {
@@ -115,7 +115,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
 
     observed.node_statuses = fetch_node_statuses(&observed, context).await?;
     observed.desired_tls = client_tls::desired(&observed, jiff::Timestamp::now());
-    observed.unreachable_for = context.unreachable_nodes().record(&uid, &observed.node_statuses);
+    observed.unreachable_for = context.unreachable_nodes.record(&uid, &observed.node_statuses);
     observed.node_losses = node_loss::observe(&observed, context).await?;
     observed.zones = placement::observe_zones(&observed, context).await;
 
@@ -243,7 +243,7 @@ async fn conflicting_resources(observed: &Observed, context: &Context) -> Result
 /// Reads the cluster's stamp keys and the pending key updates. Best effort with a short timeout, so that the status is
 /// not delayed.
 async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
-    let Ok(client) = context.node_clients().get(&observed.cluster).await else {
+    let Ok(client) = context.node_clients.get(&observed.cluster).await else {
         return;
     };
     let response = tokio::time::timeout(NODE_QUERY_TIMEOUT, client.list_stamp_keys()).await;
@@ -295,18 +295,18 @@ async fn fetch_node_statuses(observed: &Observed, context: &Context) -> Result<V
             return Ok(vec![None; observed.nodes.len()]);
         }
     }
-    let client = context.node_clients().get(&observed.cluster).await?;
+    let client = context.node_clients.get(&observed.cluster).await?;
     let requests = observed.nodes.iter().map(|node| fetch_node_status(&client, node));
     let statuses: Vec<_> = futures::future::join_all(requests).await;
     if statuses.iter().all(Option::is_none) {
         // The client certificate may have been reissued, so rebuild the client next time.
-        context.node_clients().by_uid.forget(&observed.uid());
+        context.node_clients.by_uid.forget(&observed.uid());
     }
     Ok(statuses)
 }
 
 pub(super) async fn fetch_node_status(client: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus> {
-    let node_client = client.for_endpoint(node.internal_url()).ok()?;
+    let node_client = client.for_endpoint(&node.internal_url).ok()?;
     let response = tokio::time::timeout(NODE_QUERY_TIMEOUT, node_client.get_status()).await;
     match response {
         Ok(Ok(status)) => Some(status),

@@ -9,9 +9,8 @@ use crate::runtime::context::{CLUSTER_HOST_ROLE, missing_rbac_message};
 
 /// Returns the cause of the `Stalled` condition for `error`, or `None` if a retry may resolve the error.
 pub(super) fn stall_cause(error: &Error, cluster: &ConfmanCluster, operator_namespace: &str) -> Option<Cause> {
-    // `Error::Courier` means that no client for the nodes could be built. The variant keeps its name for compatibility.
     match error {
-        Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {
+        Error::Kubernetes { action: _, source } | Error::NodeClient(NodeClientError::Read(source)) => {
             let kube::Error::Api(status) = source.as_ref() else {
                 return None;
             };
@@ -23,7 +22,7 @@ pub(super) fn stall_cause(error: &Error, cluster: &ConfmanCluster, operator_name
             }
         }
 
-        Error::Courier(NodeClientError::Missing(_) | NodeClientError::Build(_)) => {
+        Error::NodeClient(NodeClientError::Missing(_) | NodeClientError::Build(_)) => {
             let names = ClusterNames::for_cluster(cluster);
             let message = format!(
                 "{}; delete it to have it recreated: kubectl -n {} delete secret {}",

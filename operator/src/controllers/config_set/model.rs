@@ -192,9 +192,9 @@ impl Observed {
 
     /// Whether both the spec and its last edit ask for values that expire or wait on standby.
     pub(super) fn is_temporary(&self) -> bool {
-        let ends = |terms: PublishingOptions| terms.expires_after.is_some() || terms.standby.is_some();
+        let ends = |options: PublishingOptions| options.expires_after.is_some() || options.standby.is_some();
         let spec = &self.set.spec;
-        ends(spec.terms()) && spec.edit.as_ref().is_some_and(|edit| ends(edit.terms()))
+        ends(spec.options()) && spec.edit.as_ref().is_some_and(|edit| ends(edit.options()))
     }
 }
 

@@ -50,15 +50,15 @@ pub(super) async fn observe(
     // change.
     let current_request = get_request(desired_name.clone(), &set, context).await?;
     let is_earlier = |request: &RequestSummary| is_earlier_request(request, &set, desired_name.as_ref());
-    let earlier_requests = context.stores().requests.state_filter(is_earlier);
+    let earlier_requests = context.stores.requests.state_filter(is_earlier);
 
     let desired = config_set::desired_values(&set.spec);
     let connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
     let connection = connection.and_then(|connection| connection.require_version(2, "a ConfigSet"));
-    let mut siblings = context.stores().sets.state_filter(|other| other.is_sibling_of(summary));
+    let mut siblings = context.stores.sets.state_filter(|other| other.is_sibling_of(summary));
     siblings.sort_by_key(|other| other.name_any());
     let reference = ObjectRef::new(&set.spec.namespace_ref.name).within(&namespace);
-    let target = context.stores().namespaces.get(&reference);
+    let target = context.stores.namespaces.get(&reference);
     let mut observed = Observed {
         recovery: observe_recovery(target.as_deref(), connection.as_ref().ok()),
         path: connection.as_ref().ok().map(|connection| connection.path.clone()),
@@ -95,7 +95,7 @@ pub(super) async fn observe(
     let age = |request: &Arc<RequestSummary>| (request.creation_timestamp().map(|time| time.0), request.finished_at());
     observed.earlier_requests.sort_by_key(|request| Reverse(age(request)));
     if let Some(target) = target {
-        observed.suppliers = find_suppliers(&observed, summary, &target, context.stores());
+        observed.suppliers = find_suppliers(&observed, summary, &target, &context.stores);
     }
     Ok(Some((observed, connection.ok().map(|connection| connection.client))))
 }

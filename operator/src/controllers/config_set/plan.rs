@@ -219,7 +219,12 @@ fn find_renewal(observed: &Observed, ownership: &Ownership, differing: &[String]
 
 /// Whether `publishAt` has passed before the request could be opened. The nodes would refuse it.
 fn has_missed_schedule(observed: &Observed) -> bool {
-    let publish_at = observed.set.spec.edit.as_ref().and_then(|edit| edit.terms().publish_at);
+    let publish_at = observed
+        .set
+        .spec
+        .edit
+        .as_ref()
+        .and_then(|edit| edit.options().publish_at);
     let publish_at = publish_at.and_then(|time| time.parse::<jiff::Timestamp>().ok());
     observed.request_state().is_none() && publish_at.is_some_and(|time| time <= observed.now)
 }
@@ -282,14 +287,14 @@ mod tests {
     use crate::controllers::config_set::status::compute_status;
     use crate::runtime::conditions;
 
-    /// Returns a set that lists the key `a` with `terms`, and whose request has `status`.
-    fn observed(mut terms: Value, status: &Value, comparison: Value) -> Observed {
-        terms["namespaceRef"] = json!({"name": "payments"});
-        let request = json!({"metadata": {"name": "edit-1"}, "spec": terms, "status": status});
+    /// Returns a set that lists the key `a` with `options`, and whose request has `status`.
+    fn observed(mut options: Value, status: &Value, comparison: Value) -> Observed {
+        options["namespaceRef"] = json!({"name": "payments"});
+        let request = json!({"metadata": {"name": "edit-1"}, "spec": options, "status": status});
         let request: PublishRequest = serde_json::from_value(request).expect("a request");
-        let mut set = json!({"metadata": {"name": "shop"}, "spec": terms});
-        terms["requestedBy"] = json!({"username": "ada", "nonce": "n1", "clusterId": "old"});
-        set["spec"]["edit"] = terms;
+        let mut set = json!({"metadata": {"name": "shop"}, "spec": options});
+        options["requestedBy"] = json!({"username": "ada", "nonce": "n1", "clusterId": "old"});
+        set["spec"]["edit"] = options;
         Observed {
             set: serde_json::from_value(set).expect("a set"),
             keys: Ok([ConfigKey::parse("a").expect("a key")].into()),

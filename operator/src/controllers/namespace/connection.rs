@@ -59,7 +59,7 @@ pub(super) async fn follow_offers(context: &Context) {
     let mut seen = BTreeMap::<ClusterNames, Offer>::new();
     loop {
         tokio::time::sleep(FOLLOW_INTERVAL).await;
-        let clusters = context.stores().clusters.state();
+        let clusters = context.stores.clusters.state();
         let offers: BTreeMap<_, _> = clusters
             .iter()
             .filter_map(|cluster| Some((ClusterNames::for_cluster(cluster), Offer::of(cluster)?)))
@@ -69,7 +69,7 @@ pub(super) async fn follow_offers(context: &Context) {
                 let is_outdated = |stored: &Connection| seen.contains_key(names) || stored.url != offer.url;
                 stored_connection(object).is_some_and(is_outdated) && ClusterNames::referred_to_by(object) == *names
             };
-            for object in context.stores().namespaces.state_filter(is_affected) {
+            for object in context.stores.namespaces.state_filter(is_affected) {
                 context.backlog.push(&object);
             }
         }
@@ -272,7 +272,7 @@ async fn try_write_copy(
     let is_in_use = |cluster: &str| {
         let is_user = |other: &ConfigNamespace| cluster_of(other) == cluster && needs_copy_in(other, namespace);
         // Pods may still mount an unused copy, so only an object beside it may take it over.
-        object.metadata.namespace.as_deref() != Some(namespace) || context.stores().namespaces.find(is_user).is_some()
+        object.metadata.namespace.as_deref() != Some(namespace) || context.stores.namespaces.find(is_user).is_some()
     };
     let Some(desired) = plan_copy(object, name, pem, existing.as_ref(), is_in_use) else {
         return Ok(false);

@@ -26,14 +26,14 @@ pub(super) async fn keep_reporting(context: &Context) {
     loop {
         tokio::time::sleep(INTERVAL).await;
         let objects = context
-            .stores()
+            .stores
             .namespaces
             .state_filter(|object| failures(object).next().is_some());
         context
             .metrics
             .set_failed_deploys(objects.iter().flat_map(|object| to_labels(object)).collect());
         let told_before = std::mem::take(&mut told);
-        for cluster in context.stores().clusters.state() {
+        for cluster in context.stores.clusters.state() {
             let (uid, deploys) = (cluster.uid(), list_for(&cluster, &objects));
             if deploys.is_empty() && !told_before.contains(&uid) {
                 continue;
@@ -82,7 +82,7 @@ fn list_for(cluster: &ConfmanCluster, objects: &[Arc<ConfigNamespace>]) -> Vec<F
 }
 
 async fn send(cluster: &ConfmanCluster, deploys: &[FailedDeploy], context: &Context) -> Result<(), Error> {
-    let client = context.node_clients().get(cluster).await?;
+    let client = context.node_clients.get(cluster).await?;
     match client.report_failed_deploys(deploys).await {
         Err(error) if error.is_not_found() => Ok(()),
         result => result.map_err(Error::node("report failed deploys")),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use confman_api::projection::NamespaceStatus;
-use confman_translate::terms::FROZEN;
+use confman_translate::publishing::FROZEN;
 
 use crate::reason::Reason;
 use crate::runtime::backoff::delay_until;

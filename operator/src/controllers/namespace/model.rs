@@ -3,7 +3,7 @@
 use super::connection::Offer;
 use crate::reason::Cause;
 use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
-use confman_api::safeguards::SAFEGUARDS_MIN_CLUSTER_VERSION;
+use confman_api::rollout_settings::ROLLOUT_SETTINGS_MIN_CLUSTER_VERSION;
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::ConfigNamespace;
 use confman_translate::mac::signed_digest;
@@ -23,10 +23,10 @@ pub(crate) struct Observed {
 }
 
 impl Observed {
-    /// Whether the cluster version is high enough for the nodes to store rollout and watch settings (safeguards) as
+    /// Whether the cluster version is high enough for the nodes to store rollout and watch settings as
     /// governance.
-    pub(crate) fn cluster_supports_safeguards(&self) -> bool {
-        self.cluster_version >= SAFEGUARDS_MIN_CLUSTER_VERSION
+    pub(crate) fn cluster_supports_rollout_settings(&self) -> bool {
+        self.cluster_version >= ROLLOUT_SETTINGS_MIN_CLUSTER_VERSION
     }
 }
 

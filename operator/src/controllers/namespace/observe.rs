@@ -82,7 +82,7 @@ fn pending_ancestor_message(object: &ConfigNamespace, declared: &[Declared], con
             && other.meta().deletion_timestamp.is_none()
             && !is_stalled
     };
-    let ancestor = context.stores().namespaces.find(is_pending_ancestor);
+    let ancestor = context.stores.namespaces.find(is_pending_ancestor);
     ancestor.map(|ancestor| {
         let (name, ancestor_path) = (ancestor.name_any(), &ancestor.spec.path);
         format!("ConfigNamespace {name} declares {ancestor_path}, which comes first")

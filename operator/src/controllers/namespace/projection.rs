@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use confman_api::client::OperatorClient;
 use confman_api::projection::OmittedKey;
-use confman_api::safeguards::RolloutSettings;
+use confman_api::rollout_settings::RolloutSettings;
 use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate::config_map::copies::CopyKind;
 use confman_translate::config_map::standing::accepted_projections;
@@ -39,7 +39,7 @@ pub(super) async fn sync_projections(
 ) -> Result<Option<ConditionSpec>, Error> {
     let mut synced = context.projections.lock(object).await;
     // A rollout that awaits approval can take effect at any time, which only a reconcile checks for.
-    let latest = context.stores().namespaces.get(&ObjectRef::from_obj(object));
+    let latest = context.stores.namespaces.get(&ObjectRef::from_obj(object));
     let is_unstaged = |projection: &&Spec| {
         !is_staged(object, projection) && !has_stage(latest.as_deref().unwrap_or(object), &projection.config_map_name)
     };
@@ -178,9 +178,11 @@ fn has_stage(object: &ConfigNamespace, name: &str) -> bool {
 }
 
 /// Like `has_stage`, for the settings that the nodes have accepted.
-fn has_accepted_stage(safeguards: &RolloutSettings, name: &str) -> bool {
-    let plan = safeguards.scope().map(|scope| safeguards.clone().into_plan(scope));
-    let mut stages = safeguards.rollouts.values().flat_map(|rollout| &rollout.stages);
+fn has_accepted_stage(rollout_settings: &RolloutSettings, name: &str) -> bool {
+    let plan = rollout_settings
+        .scope()
+        .map(|scope| rollout_settings.clone().into_plan(scope));
+    let mut stages = rollout_settings.rollouts.values().flat_map(|rollout| &rollout.stages);
     plan.is_some_and(|plan| plan.has_restart_stage()) || stages.any(|stage| stage.config_map == name)
 }
 
@@ -192,7 +194,7 @@ async fn has_new_rollout(
     client: &OperatorClient,
     context: &Context,
 ) -> Result<bool, Error> {
-    let Some(latest) = context.stores().namespaces.get(&ObjectRef::from_obj(object)) else {
+    let Some(latest) = context.stores.namespaces.get(&ObjectRef::from_obj(object)) else {
         return Ok(false);
     };
     if !has_stage(&latest, name) {
@@ -205,7 +207,7 @@ async fn has_new_rollout(
     // rejected spec must not keep `name` from being updated.
     let path = confman_translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?;
     let declared = source::fetch_namespace(object, &path, client).await?;
-    Ok(declared.is_some_and(|declared| has_accepted_stage(&declared.settings.safeguards(), name)))
+    Ok(declared.is_some_and(|declared| has_accepted_stage(&declared.settings.rollout_settings(), name)))
 }
 
 /// Whether it is worth listing the `ConfigMap`s, which for many new objects would take quadratic time. After an edit of
@@ -311,7 +313,7 @@ mod tests {
                 accepted
             );
             assert_eq!(has_stage(&object, "shop"), pending);
-            let approved = confman_translate::reader_rollout::safeguards(&object.spec).expect("it is valid");
+            let approved = confman_translate::reader_rollout::rollout_settings(&object.spec).expect("it is valid");
             assert_eq!(has_accepted_stage(&approved, "shop"), pending);
         }
     }

@@ -312,7 +312,7 @@ mod tests {
             object,
             view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
             schema: SchemaText::Missing,
-            cluster_version: confman_api::safeguards::SAFEGUARDS_MIN_CLUSTER_VERSION,
+            cluster_version: confman_api::rollout_settings::ROLLOUT_SETTINGS_MIN_CLUSTER_VERSION,
             offer: None,
         };
         let synced = SyncResult {

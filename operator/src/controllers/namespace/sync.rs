@@ -9,7 +9,7 @@ use confman_api::setting_name::show_keys;
 use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, Connection, DELIVERED, RefusedReview};
 use confman_translate as translate;
-use confman_translate::terms::FROZEN;
+use confman_translate::publishing::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
@@ -117,7 +117,7 @@ pub(super) async fn sync_namespace(
         let status = object.status.as_ref();
         let reviews = status.map_or(&[][..], |status| &status.reviews);
         let revision = status.and_then(|status| status.revision);
-        let (cache, signer) = (context.result_cache(), StampSigner::new(object, client, context));
+        let (cache, signer) = (&context.result_cache, StampSigner::new(object, client, context));
         let relayed = governance::relay_reviews(&uid, revision, reviews, pending, client, cache, Some(&signer));
         refused_reviews = match relayed.await {
             // Ignore the signing failure: after a rejection the object is retried anyway, and its projections must not
@@ -149,7 +149,7 @@ pub(super) async fn sync_namespace(
     // A rejected spec changes nothing: webhook secrets stay, and the previous projections keep being updated.
     let is_rejected = matches!(result, DeclareResult::Rejected(..));
     let is_spec_in_effect =
-        !is_rejected && (matches!(result, DeclareResult::Declared(_)) || has_accepted_safeguards(observed));
+        !is_rejected && (matches!(result, DeclareResult::Declared(_)) || has_accepted_rollout_settings(observed));
     let projected = if is_spec_in_effect {
         projection::sync_projections(object, cluster_id, client, context).await?
     } else {
@@ -184,26 +184,27 @@ pub(super) async fn sync_namespace(
     })
 }
 
-/// Whether the nodes have accepted the spec's safeguards, that is, its rollout and watch settings. While the spec is
-/// still waiting, for approval or anything else, the previously accepted safeguards must stay in effect.
-fn has_accepted_safeguards(observed: &Observed) -> bool {
+/// Whether the nodes have accepted the spec's rollout and watch settings. While the spec is
+/// still waiting, for approval or anything else, the previously accepted settings must stay in effect.
+fn has_accepted_rollout_settings(observed: &Observed) -> bool {
     let (spec, ClusterView::Namespaces(namespaces, _)) = (&observed.object.spec, &observed.view) else {
         return false;
     };
     let accepted = namespaces.iter().find(|declared| declared.path.as_str() == spec.path);
     let accepted = accepted
-        .map(|declared| declared.settings.safeguards())
+        .map(|declared| declared.settings.rollout_settings())
         .unwrap_or_default();
-    let Ok(desired) = translate::reader_rollout::safeguards(spec) else {
+    let Ok(desired) = translate::reader_rollout::rollout_settings(spec) else {
         return false;
     };
     // Stages from before cluster version 3 are not recorded by the nodes. They count as accepted if they are already in
     // effect, or while the nodes cannot record them.
     let status = observed.object.status.as_ref();
-    let is_in_effect =
-        status.is_some_and(|it| translate::rollout::convert_safeguards(&it.projections, None).as_ref() == Ok(&desired));
+    let is_in_effect = status
+        .is_some_and(|it| translate::rollout::convert_rollout_settings(&it.projections, None).as_ref() == Ok(&desired));
     desired == accepted
-        || (accepted.allows_unstamped_change(&desired) && (is_in_effect || !observed.cluster_supports_safeguards()))
+        || (accepted.allows_unstamped_change(&desired)
+            && (is_in_effect || !observed.cluster_supports_rollout_settings()))
 }
 
 /// Whether `condition` reports a projection, rollout or webhook failure that a user must fix, which stalls the object.

@@ -6,8 +6,8 @@ use confman_api::principal::Principal;
 use confman_crds::{
     PULL_REQUEST_VERIFIED, PublishRequestStatus, PullRequestStatus, RecordedStep, RefusedReview, Undone,
 };
+use confman_translate::publishing::UNDONE;
 use confman_translate::pull_requests;
-use confman_translate::terms::UNDONE;
 
 use super::status::NOT_LIVE_MESSAGE;
 use crate::controllers::delivery::EXPIRED_IN_QUEUE_MESSAGE;

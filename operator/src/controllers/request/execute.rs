@@ -120,7 +120,7 @@ async fn relay_review(
             let uid = observed.object.uid().unwrap_or_default();
             let cache_key = review_cache_key(&review, observed.namespace_revision);
             let rejection = CommandResult::Refused(reason, message);
-            context.result_cache().insert(&uid, cache_key, rejection);
+            context.result_cache.insert(&uid, cache_key, rejection);
             Ok(false)
         }
     }

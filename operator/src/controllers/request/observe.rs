@@ -52,13 +52,13 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
         namespace_revision,
     } = found;
     let observed = Observed {
-        premature_deletes: find_premature_deletes(&object, reviewed_deletes(&object, &view), context.stores()).await,
+        premature_deletes: find_premature_deletes(&object, reviewed_deletes(&object, &view), &context.stores).await,
         object,
         id,
         view,
         path,
         namespace_revision,
-        cached_results: context.result_cache().for_object(&uid),
+        cached_results: context.result_cache.for_object(&uid),
     };
     Ok(Observation::Complete(Box::new(observed), client))
 }
@@ -90,7 +90,7 @@ pub(super) async fn look_up(
     spec: Option<&PublishRequestSpec>,
     context: &Context,
 ) -> Result<Lookup, Error> {
-    if summary.is_final() && is_orphan(summary, context.stores()).await {
+    if summary.is_final() && is_orphan(summary, &context.stores).await {
         return look_up_orphan(summary, id, context).await;
     }
 
@@ -123,7 +123,7 @@ async fn is_orphan(summary: &RequestSummary, stores: &Stores) -> bool {
 
 /// Finds a finished request whose `ConfigNamespace` is gone. If no cluster has the ID in its stamp, each is asked.
 async fn look_up_orphan(summary: &RequestSummary, id: &RequestId, context: &Context) -> Result<Lookup, Error> {
-    let stores = context.stores();
+    let stores = &context.stores;
     let mut cause = Reason::NamespaceMissing.with("its ConfigNamespace is gone, and no cluster has the request");
     for cluster in stores.clusters.state_filter(has_recorded_id) {
         let names = ClusterNames::for_cluster(&cluster);
@@ -172,6 +172,6 @@ fn reviewed_deletes(object: &PublishRequest, view: &RequestLookup) -> Vec<String
 fn cached_object(summary: &RequestSummary, context: &Context) -> Option<PublishRequest> {
     let uid = summary.uid()?;
     let version = summary.resource_version()?;
-    let is_up_to_date = context.synced_requests().is_not_older_than_last_write(&uid, &version);
+    let is_up_to_date = context.synced_requests.is_not_older_than_last_write(&uid, &version);
     (is_up_to_date && context.backoffs.retry_count(&uid) == 0).then(|| summary.full_object())?
 }

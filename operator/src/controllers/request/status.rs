@@ -11,7 +11,7 @@ use confman_api::publish_request::StepView;
 use confman_api::setting_name::show_keys;
 use confman_api::warning::Warning;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone, Violation};
-use confman_translate::{changes, inheritance, terms};
+use confman_translate::{changes, inheritance, publishing};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -300,7 +300,7 @@ fn state_conditions(observed: &Observed, request: &PublishRequestView, obstacle:
         }
 
         RequestState::Published if let Some(undone) = &request.undone => {
-            let message = terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref());
+            let message = publishing::describe_undo(&undone.by, &undone.at, undone.comment.as_deref());
             Reason::Undone.with(message).stalled()
         }
         RequestState::Published => {
@@ -448,8 +448,8 @@ fn approved_condition(request: &PublishRequestView, obstacle: Option<Cause>) -> 
         None => {
             let mut parts = approvals::describe_missing(request);
             parts.extend(needs_admin(request).then(|| inheritance::NEEDS_ADMIN.to_owned()));
-            parts.extend(terms::describe(request.terms()));
-            let freeze = publish_hold.filter(|publish_hold| publish_hold.reason == terms::FROZEN);
+            parts.extend(publishing::describe(request.options()));
+            let freeze = publish_hold.filter(|publish_hold| publish_hold.reason == publishing::FROZEN);
             parts.extend(freeze.map(|freeze| freeze.message.clone()));
             Reason::WaitingForReviews.with(parts.join("; "))
         }

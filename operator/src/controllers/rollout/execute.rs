@@ -293,7 +293,7 @@ pub(super) async fn delete_pod(namespace: &str, name: &str, uid: String, context
 }
 
 fn find_request_name(context: &Context, id: &RequestId) -> String {
-    let requests = &context.stores().requests;
+    let requests = &context.stores.requests;
     let request = requests.find(|summary| summary.metadata.uid.as_deref() == Some(id.as_str()));
     request.map_or_else(|| id.to_string(), |request| request.name_any())
 }
@@ -318,7 +318,7 @@ pub(super) async fn undo_request(
         CommandResult::Accepted(_) => None,
         CommandResult::Refused(_, message) => Some(message),
     };
-    let requests = &context.stores().requests;
+    let requests = &context.stores.requests;
     let request = requests.find(|summary| summary.metadata.uid.as_deref() == Some(id.as_str()));
     let name = request.as_ref().map_or(id.to_string(), |request| request.name_any());
     let (reason, note) = match &rejection {

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
 use confman_api::rollout::{RolloutState, RolloutView};
-use confman_api::safeguards::RolloutPlan;
+use confman_api::rollout_settings::RolloutPlan;
 use confman_crds::{
     CANARY_LABEL, ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef,
 };
@@ -288,7 +288,7 @@ impl<'a> RolloutOwner<'a> {
             running.clone().map(|it| it.first_index.unwrap_or(it.index)).min(),
             running.clone().map(|it| it.index).max(),
         );
-        let descendants = delivery::monitored_descendants(self.object, self.context.stores());
+        let descendants = delivery::monitored_descendants(self.object, &self.context.stores);
         let mut canaries = Vec::new();
         for selected in &attempt.namespaces {
             let is_selected = |path: &NamespacePath| path == selected || path.is_below(selected);

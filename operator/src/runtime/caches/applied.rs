@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use confman_api::digest::Digest;
 use kube::api::DynamicObject;
 
-pub use crate::compat::in_runtime_caches_applied::*;
 use crate::uid_map::UidMap;
 
 /// Resources are reapplied after this long even if unchanged, which reverts edits by others.
@@ -13,7 +12,7 @@ const REAPPLY_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The digest and time of the last apply, by cluster UID. Clones share state.
 #[derive(Clone, Default)]
-pub struct AppliedCache {
+pub(crate) struct AppliedCache {
     pub(crate) by_uid: UidMap<LastApply>,
 }
 
@@ -21,12 +20,12 @@ pub(crate) type LastApply = (Digest, Instant);
 
 impl AppliedCache {
     /// Whether `objects` differ from those last applied for the cluster `uid`, or `REAPPLY_INTERVAL` has passed.
-    pub fn is_due(&self, uid: &str, objects: &[DynamicObject]) -> bool {
+    pub(crate) fn is_due(&self, uid: &str, objects: &[DynamicObject]) -> bool {
         let is_up_to_date = |(digest, at): &LastApply| *digest == digest_of(objects) && at.elapsed() < REAPPLY_INTERVAL;
         !self.by_uid.get_with(uid, is_up_to_date).unwrap_or(false)
     }
 
-    pub fn record(&self, uid: &str, objects: &[DynamicObject]) {
+    pub(crate) fn record(&self, uid: &str, objects: &[DynamicObject]) {
         self.by_uid.set(uid, (digest_of(objects), Instant::now()));
     }
 }

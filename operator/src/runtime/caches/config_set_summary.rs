@@ -16,7 +16,7 @@ use super::request_summary::{ReferenceSummary, StatusSummary, seen_metadata};
 /// A `ConfigSet` without its values.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, Resource)]
 #[resource(inherit = ConfigSet)]
-pub struct ConfigSetSummary {
+pub(crate) struct ConfigSetSummary {
     /// Identity, versions and timestamps, without `managedFields`.
     #[serde(deserialize_with = "seen_metadata")]
     pub metadata: ObjectMeta,
@@ -54,12 +54,12 @@ struct StampSummary {
 
 impl ConfigSetSummary {
     /// Whether the set targets the `ConfigNamespace` with this Kubernetes namespace and name.
-    pub fn targets_namespace(&self, namespace: Option<&String>, name: &str) -> bool {
+    pub(crate) fn targets_namespace(&self, namespace: Option<&String>, name: &str) -> bool {
         self.metadata.namespace.as_ref() == namespace && self.spec.namespace_ref.name == name
     }
 
     /// Whether `other` is another `ConfigSet` for the same `ConfigNamespace`.
-    pub fn is_sibling_of(&self, other: &Self) -> bool {
+    pub(crate) fn is_sibling_of(&self, other: &Self) -> bool {
         let is_for_same = self.targets_namespace(other.metadata.namespace.as_ref(), &other.spec.namespace_ref.name);
         is_for_same && self.metadata.name != other.metadata.name
     }
@@ -89,7 +89,7 @@ impl ConfigSetSummary {
             || now.pending_keys != before.pending_keys
     }
 
-    pub fn keys(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &String> {
         self.maps().into_iter().flat_map(BTreeMap::keys)
     }
 

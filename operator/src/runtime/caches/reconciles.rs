@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use kube::{Resource, ResourceExt as _};
 
-pub use crate::compat::in_runtime_caches_reconciles::*;
 use crate::error::{Error, NodeClientError};
 use crate::telemetry::metrics::ControllerKind;
 use crate::uid_map::UidMap;
@@ -28,12 +27,12 @@ pub(crate) struct LastReconcile {
 
 /// The reconcile state of each object, by UID. Clones share state.
 #[derive(Clone, Default)]
-pub struct ReconcileLog {
+pub(crate) struct ReconcileLog {
     pub(crate) by_uid: UidMap<ReconcileState>,
 }
 
 impl ReconcileLog {
-    pub fn begin<K: Resource<DynamicType = ()>>(&self, kind: ControllerKind, object: &K) {
+    pub(crate) fn begin<K: Resource<DynamicType = ()>>(&self, kind: ControllerKind, object: &K) {
         let uid = object.uid().unwrap_or_default();
         let last = self.by_uid.get_with(&uid, |state| state.last.clone()).flatten();
         let state = ReconcileState {
@@ -48,7 +47,7 @@ impl ReconcileLog {
 
     /// Records the duration and error of the running reconcile of object `uid`. Does nothing if the object was evicted
     /// from the cache meanwhile.
-    pub fn end(&self, uid: &str, error: Option<&Error>) {
+    pub(crate) fn end(&self, uid: &str, error: Option<&Error>) {
         self.by_uid.with_entries(|all| {
             let state = all.get_mut(uid)?;
             let duration = state.running_since.take()?.elapsed();
@@ -66,16 +65,16 @@ impl ReconcileLog {
 /// Describes `error` without any text that could quote an object, a Secret or a value.
 fn redact_error(error: &Error) -> String {
     let response = match error {
-        Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {
+        Error::Kubernetes { action: _, source } | Error::NodeClient(NodeClientError::Read(source)) => {
             if let kube::Error::Api(response) = source.as_ref() {
                 Some(response.code)
             } else {
                 None
             }
         }
-        Error::Node { doing: _, source } => source.problem().map(|problem| problem.status),
+        Error::Node { action: _, source } => source.problem().map(|problem| problem.status),
         Error::DamagedSecret { name, detail: _ } => return format!("Secret {name} is damaged"),
-        Error::Courier(NodeClientError::Missing(_) | NodeClientError::Build(_))
+        Error::NodeClient(NodeClientError::Missing(_) | NodeClientError::Build(_))
         | Error::Certificate(_)
         | Error::Unsigned { .. }
         | Error::Randomness

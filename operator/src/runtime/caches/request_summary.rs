@@ -21,7 +21,7 @@ use crate::runtime::conditions;
 /// The fields of a `PublishRequest` that are needed to decide whether and when to reconcile it.
 #[derive(Clone, Debug, Default, Serialize, Resource)]
 #[resource(inherit = PublishRequest)]
-pub struct RequestSummary {
+pub(crate) struct RequestSummary {
     /// Identity, versions and timestamps, plus only the labels and annotations that deployment tools track objects by.
     pub metadata: ObjectMeta,
     pub spec: SpecSummary,
@@ -86,7 +86,7 @@ impl<'de> Deserialize<'de> for RequestSummary {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct SpecSummary {
+pub(crate) struct SpecSummary {
     #[serde(default)]
     pub namespace_ref: ReferenceSummary,
     /// Empty for a change set.
@@ -117,7 +117,7 @@ struct ReasonSummary {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct ReferenceSummary {
+pub(crate) struct ReferenceSummary {
     #[serde(default)]
     pub name: String,
 }
@@ -125,7 +125,7 @@ pub struct ReferenceSummary {
 /// The status fields that scheduling and expiry depend on.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct StatusSummary {
+pub(crate) struct StatusSummary {
     /// `None` until the request has been submitted.
     #[serde(default)]
     pub state: Option<String>,
@@ -170,7 +170,7 @@ pub struct StatusSummary {
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct StepSummary {
+pub(crate) struct StepSummary {
     /// When the step was recorded, in RFC 3339 format.
     #[serde(default)]
     pub time: String,
@@ -191,19 +191,19 @@ const TRACKING_KEYS: [&str; 6] = [
 
 impl RequestSummary {
     /// Whether the request is in a terminal state. A published request may still be undone: see [`Self::undo_until`].
-    pub fn is_final(&self) -> bool {
+    pub(crate) fn is_final(&self) -> bool {
         request_state::parse(self.status.state.as_deref()).is_some_and(RequestState::is_final)
     }
 
     /// Returns the end of the undo window, even if past. `None` if there is no window or the request was undone.
-    pub fn undo_until(&self) -> Option<jiff::Timestamp> {
+    pub(crate) fn undo_until(&self) -> Option<jiff::Timestamp> {
         let until = self.status.undo_until.as_ref().filter(|_| self.status.undone.is_none());
         until?.parse().ok()
     }
 
     /// Whether the undo window is open. Until it closes the object must not be deleted, because an undo through
     /// Kubernetes is written to the object. The window of an expiring request stays open until it is taken back.
-    pub fn is_undoable(&self, now: jiff::Timestamp) -> bool {
+    pub(crate) fn is_undoable(&self, now: jiff::Timestamp) -> bool {
         self.undo_until()
             .is_some_and(|until| now <= until || self.status.expires_at.is_some())
     }
@@ -237,17 +237,17 @@ impl RequestSummary {
     }
 
     /// Parses the cached JSON into the full object. `None` if it was not cached or is unparsable.
-    pub fn full_object(&self) -> Option<PublishRequest> {
+    pub(crate) fn full_object(&self) -> Option<PublishRequest> {
         self.whole.as_ref()?.parse()
     }
 
-    pub fn finished_at(&self) -> Option<jiff::Timestamp> {
+    pub(crate) fn finished_at(&self) -> Option<jiff::Timestamp> {
         let last = self.status.recorded.last().filter(|_| self.is_final())?;
         last.time.parse().ok()
     }
 
     /// Whether Argo CD, Flux or Helm manages the object, and so would recreate it or report it as missing.
-    pub fn is_managed_by_deploy_tool(&self) -> bool {
+    pub(crate) fn is_managed_by_deploy_tool(&self) -> bool {
         is_tracked(&self.metadata)
     }
 }

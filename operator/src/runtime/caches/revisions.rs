@@ -2,10 +2,9 @@
 //! only when one of those changes rather than on every status update.
 
 use confman_crds::ConfigNamespace;
-use confman_translate::terms::FROZEN;
+use confman_translate::publishing::FROZEN;
 use kube::ResourceExt as _;
 
-pub use crate::compat::in_runtime_caches_revisions::*;
 use crate::runtime::conditions::is_true;
 use crate::uid_map::UidMap;
 
@@ -14,7 +13,7 @@ type Declaration = (Option<String>, Option<i64>, bool);
 
 /// The last observed declaration of each `ConfigNamespace`, by UID. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct DeclarationCache {
+pub(crate) struct DeclarationCache {
     pub(crate) by_uid: UidMap<Declaration>,
 }
 

@@ -7,22 +7,21 @@ use std::hash::{Hash as _, Hasher as _};
 
 use confman_api::internal::PublishRequestView;
 
-pub use crate::compat::in_runtime_caches_settled::*;
 use crate::uid_map::UidMap;
 
 /// The resource version of each up-to-date request and a hash of the cluster's view of it, by UID. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct SyncedRequests {
+pub(crate) struct SyncedRequests {
     pub(crate) by_uid: UidMap<(String, u64)>,
 }
 
 impl SyncedRequests {
     /// Records that the object at resource `version` reflects `view` and has no review left to relay.
-    pub fn remember(&self, uid: &str, version: String, view: &PublishRequestView) {
+    pub(crate) fn remember(&self, uid: &str, version: String, view: &PublishRequestView) {
         self.by_uid.set(uid, (version, hash_view(view)));
     }
 
-    pub fn is_unchanged(&self, uid: &str, version: Option<&str>) -> bool {
+    pub(crate) fn is_unchanged(&self, uid: &str, version: Option<&str>) -> bool {
         self.by_uid
             .get_with(uid, |(at, _)| Some(at.as_str()) == version)
             .unwrap_or(false)
@@ -30,7 +29,7 @@ impl SyncedRequests {
 
     /// Whether resource `version` is at least that of the last recorded status write. True if none is recorded; false
     /// if either version is not a number.
-    pub fn is_not_older_than_last_write(&self, uid: &str, version: &str) -> bool {
+    pub(crate) fn is_not_older_than_last_write(&self, uid: &str, version: &str) -> bool {
         let number = |version: &str| version.parse::<u64>().ok();
         let is_current =
             |(recorded, _): &(String, u64)| number(recorded).is_some() && number(recorded) <= number(version);
@@ -38,7 +37,7 @@ impl SyncedRequests {
     }
 
     /// Whether the recorded status reflects `view`.
-    pub fn matches_view(&self, uid: &str, view: &PublishRequestView) -> bool {
+    pub(crate) fn matches_view(&self, uid: &str, view: &PublishRequestView) -> bool {
         self.by_uid
             .get_with(uid, |(_, recorded)| *recorded == hash_view(view))
             .unwrap_or(false)

@@ -12,7 +12,7 @@ use crate::names::ClusterNames;
 
 /// Cached objects of every watched kind. The caches lag slightly, so a missing object may just be new. Cheap to clone.
 #[derive(Clone)]
-pub struct Stores {
+pub(crate) struct Stores {
     pub clusters: Store<ConfmanCluster>,
     pub namespaces: Store<ConfigNamespace>,
     pub requests: Store<RequestSummary>,
@@ -33,7 +33,7 @@ impl Default for Stores {
 
 impl Stores {
     /// Waits for the initial list of every kind. Returns false if a watch was dropped first.
-    pub async fn wait_until_ready(&self) -> bool {
+    pub(crate) async fn wait_until_ready(&self) -> bool {
         self.clusters.wait_until_ready().await.is_ok()
             && self.namespaces.wait_until_ready().await.is_ok()
             && self.requests.wait_until_ready().await.is_ok()
@@ -42,7 +42,7 @@ impl Stores {
 
     /// Returns the cluster of `request`, possibly in another Kubernetes namespace. Without a cached `ConfigNamespace`, that
     /// is the cluster that its stamp names. `None` if there is no such cluster either, as after a restore.
-    pub fn cluster_of(&self, request: &RequestSummary) -> Option<ClusterNames> {
+    pub(crate) fn cluster_of(&self, request: &RequestSummary) -> Option<ClusterNames> {
         if let Some(found) = self.namespace_of(request) {
             return Some(ClusterNames::referred_to_by(&found));
         }
@@ -63,7 +63,7 @@ impl Stores {
     }
 
     /// Whether `request` targets `cluster`. Also true if its cluster is unknown.
-    pub fn may_target(&self, request: &RequestSummary, cluster: &ClusterNames) -> bool {
+    pub(crate) fn may_target(&self, request: &RequestSummary, cluster: &ClusterNames) -> bool {
         self.cluster_of(request).is_none_or(|found| found == *cluster)
     }
 }

@@ -5,12 +5,11 @@ use std::time::{Duration, Instant};
 
 use confman_api::internal::NodeStatus;
 
-pub use crate::compat::in_runtime_caches_unreachable::*;
 use crate::uid_map::UidMap;
 
 /// When each node stopped responding, by cluster UID and pod ordinal. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct UnreachableNodes {
+pub(crate) struct UnreachableNodes {
     pub(crate) since: UidMap<Vec<Option<Instant>>>,
 }
 

@@ -64,7 +64,7 @@ pub(super) async fn watch_changes(cluster: &WatchedCluster, triggers: &Triggers,
         loop {
             tokio::time::sleep(OUTAGE_POLL_INTERVAL).await;
             // Objects do not retry while their cluster is down, and rely on this trigger when it is back.
-            if context.outages.take_ended(&cluster.names, context.stores()) {
+            if context.outages.take_ended(&cluster.names, &context.stores) {
                 triggers.trigger_cluster(&cluster.names, context);
             }
         }
@@ -198,7 +198,7 @@ impl ChangeStream<'_> {
         if !is_own_declaration {
             return false;
         }
-        let object = self.context.stores().namespaces.find(|it| self.is_target(it, change));
+        let object = self.context.stores.namespaces.find(|it| self.is_target(it, change));
         let uid = object.and_then(|object| object.uid()).unwrap_or_default();
         let redescribed = &self.context.redescribed_namespaces;
         redescribed.with_entries(|all| all.remove(&uid)).is_some()
@@ -222,7 +222,7 @@ impl ChangeStream<'_> {
 
     /// Leaves the objects that satisfy `matches` out of fan-outs until their next reconcile.
     fn forget_projections(&self, matches: impl Fn(&ConfigNamespace) -> bool) {
-        for object in self.context.stores().namespaces.state_filter(matches) {
+        for object in self.context.stores.namespaces.state_filter(matches) {
             self.context
                 .projections
                 .active
@@ -240,15 +240,10 @@ impl ChangeStream<'_> {
             let mut paths = changes.paths_with_changed_value("");
             self.is_in_cluster(object) && paths.any(|path| path.as_str() == object.spec.path)
         };
-        let stores = self.context.stores();
+        let stores = &self.context.stores;
         self.triggers
             .trigger_config_sets(&stores.namespaces.state_filter(has_new_values), stores);
-        for object in self
-            .context
-            .stores()
-            .namespaces
-            .state_filter(|it| self.is_in_cluster(it))
-        {
+        for object in self.context.stores.namespaces.state_filter(|it| self.is_in_cluster(it)) {
             match changes.impact_on(&object) {
                 None => continue,
                 Some(Impact::Own) => self.triggers.trigger_namespace(&object),
@@ -265,7 +260,7 @@ impl ChangeStream<'_> {
 
     fn trigger_request_if_affected(&self, request: &RequestSummary, changes: &ChangeBatch) {
         let has_changed = changes.affects_request(request.metadata.uid.as_deref());
-        let object = self.context.stores().namespace_of(request);
+        let object = self.context.stores.namespace_of(request);
         let object = object.filter(|object| self.is_in_cluster(object));
         let path = object.as_ref().map(|object| object.spec.path.as_str());
         let has_new_rules = path.is_some_and(|path| changes.affects_rules(path));
@@ -296,7 +291,7 @@ impl ChangeStream<'_> {
         let Some(event) = event_for_change(change) else {
             return false;
         };
-        let Some(object) = self.context.stores().namespaces.find(|it| self.is_target(it, change)) else {
+        let Some(object) = self.context.stores.namespaces.find(|it| self.is_target(it, change)) else {
             return false;
         };
         if self.events.try_send((object, event)).is_err() {
@@ -420,10 +415,10 @@ mod tests {
         let (namespaces, mut writer) = reflector::store();
         writer.apply_watcher_event(&watcher::Event::Apply(object));
         let (mut context, _api_server) = context_with_unresponsive_api();
-        context.set_stores(Stores {
+        context.stores = Stores {
             namespaces,
             ..Stores::default()
-        });
+        };
         let context = Arc::new(context);
         let triggers = Triggers {
             namespaces: unbounded().0,

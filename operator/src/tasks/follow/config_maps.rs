@@ -92,7 +92,7 @@ impl ConfigMapWatch<'_> {
     async fn on_change(&self, map: Metadata) {
         let name = map.name_any();
         let owner = owner_name(&map.metadata).map(|owner| ObjectRef::new(owner).within(self.namespace));
-        if let Some(owner) = owner.and_then(|owner| self.context.stores().namespaces.get(&owner))
+        if let Some(owner) = owner.and_then(|owner| self.context.stores.namespaces.get(&owner))
             && self.validate_cache(&owner, &map).await
             && !self.schema_names.lock().contains(&name)
         {
@@ -122,7 +122,7 @@ impl ConfigMapWatch<'_> {
     }
 
     fn find_objects(&self, matches: impl Fn(&ConfigNamespace) -> bool) -> Vec<Arc<ConfigNamespace>> {
-        let store = &self.context.stores().namespaces;
+        let store = &self.context.stores.namespaces;
         store.state_filter(|object| object.metadata.namespace.as_deref() == Some(self.namespace) && matches(object))
     }
 }

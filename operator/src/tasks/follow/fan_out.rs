@@ -90,7 +90,7 @@ impl FanOutState {
 
     async fn run_pass(&self, path: &NamespacePath) {
         let is_own = |object: &ConfigNamespace| object.spec.path == path.as_str();
-        let mut objects = self.context.stores().namespaces.state_filter(|object| {
+        let mut objects = self.context.stores.namespaces.state_filter(|object| {
             (is_own(object) || (is_below(&object.spec.path, path) && inherits_values(object)))
                 && ClusterNames::referred_to_by(object) == self.cluster
         });

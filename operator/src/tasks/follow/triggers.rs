@@ -18,7 +18,7 @@ use crate::runtime::context::Context;
 use crate::uid_map::Forget as _;
 
 #[derive(Clone)]
-pub struct Triggers {
+pub(crate) struct Triggers {
     pub namespaces: UnboundedSender<ObjectRef<ConfigNamespace>>,
     pub requests: UnboundedSender<ObjectRef<RequestSummary>>,
     pub sets: UnboundedSender<ObjectRef<ConfigSetSummary>>,
@@ -30,7 +30,7 @@ pub struct Triggers {
 impl Triggers {
     /// Triggers every object of `cluster` that an unseen change may have affected.
     pub(crate) fn trigger_cluster(&self, cluster: &ClusterNames, context: &Context) {
-        let stores = context.stores();
+        let stores = &context.stores;
         let is_in_cluster = |object: &ConfigNamespace| ClusterNames::referred_to_by(object) == *cluster;
         let namespaces = stores.namespaces.state_filter(is_in_cluster);
         for object in &namespaces {
@@ -61,8 +61,8 @@ impl Triggers {
     pub(crate) fn trigger_request(&self, request: &RequestSummary, context: &Context) {
         if request.refusal_reasons().next().is_some() {
             let uid = request.uid().unwrap_or_default();
-            context.synced_requests().by_uid.forget(&uid);
-            context.result_cache().by_uid.forget(&uid);
+            context.synced_requests.by_uid.forget(&uid);
+            context.result_cache.by_uid.forget(&uid);
         }
         let _ = self.requests.unbounded_send(ObjectRef::from_obj(request));
     }

@@ -125,7 +125,7 @@ impl Installation {
         let (addresses, observe) = (nodes.address_overrides(&world.namespace, "demo"), nodes.spare_address());
         let members = addresses.nodes.iter();
         let members: Vec<_> = members
-            .map(|it| format!("{}|{}", it.internal_url(), it.peer_address))
+            .map(|it| format!("{}|{}", it.internal_url, it.peer_address))
             .collect();
         let options = [
             format!("--observe-address={observe}"),

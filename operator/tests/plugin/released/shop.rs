@@ -99,7 +99,7 @@ impl Shop {
         })
     }
 
-    /// Submits a change of `colour`. The `body` has its value and terms.
+    /// Submits a change of `colour`. The `body` has its value and options.
     pub(super) async fn submit(&self, mut body: Value) -> Value {
         body["namespace"] = json!("/shop");
         body["key"] = json!("colour");

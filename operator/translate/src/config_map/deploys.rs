@@ -316,7 +316,7 @@ impl Deploys {
     }
 
     /// Whether the pending deploy is staged together with temporary values.
-    pub fn is_on_trial(&self) -> bool {
+    pub(crate) fn is_on_trial(&self) -> bool {
         self.is_pending_staged() && self.staged.iter().any(|staged| !staged.trial.is_empty())
     }
 

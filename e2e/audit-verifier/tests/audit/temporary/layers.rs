@@ -5,9 +5,9 @@ mod beneath;
 use confman_core::audit::AuditEvent;
 use confman_core::cluster::NEWEST_VERSION;
 use confman_core::ids::Period;
-use confman_core::proposal::{ActivateStandby, Command, PublishHeld};
+use confman_core::proposal::{ActivateStandby, Command, PublishWaiting};
 use confman_core::publish_request::{Decision, PublishingOptions};
-use confman_core::safeguards::SAFEGUARDS_LABEL;
+use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_testing::builders::{caller, request_id, seconds, value};
 use confman_testing::seeds::first_seed;
 use confman_testing::world::World;
@@ -71,10 +71,10 @@ fn without_undo(id: &str) -> impl FnMut(&mut Value) -> bool + '_ {
 
 #[test]
 fn undo_follows_only_changes_that_have_ended() {
-    for terms in [undoable(), expiring()] {
+    for options in [undoable(), expiring()] {
         let mut world = start();
         approved(&mut world, "p", BOTH, "2", undoable());
-        approved(&mut world, "q", &["rate"], "3", terms);
+        approved(&mut world, "q", &["rate"], "3", options);
         undo(&mut world, "q");
         undo(&mut world, "p");
         assert_eq!(marks(&world), [1, 0]);
@@ -170,7 +170,7 @@ fn take_step(world: &mut World, number: u8, action: u8, choice: u8) {
         3 => submit(world, &new, keys, &text, undoable()),
         4 => _ = world.approve("bob", &earlier),
         5 => {
-            _ = world.apply(Command::PublishHeld(PublishHeld {
+            _ = world.apply(Command::PublishWaiting(PublishWaiting {
                 request_id: request_id(&earlier),
                 refusal: None,
                 verdict: None,

@@ -5,7 +5,7 @@ use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::cluster::{ClusterGovernance, NEWEST_VERSION};
 use confman_core::ids::{Period, StandbyName};
 use confman_core::namespace::{Channels, Governance, PublishMode, Workflow};
-use confman_core::proposal::{ActivateStandby, Command, GovernCluster, PublishHeld};
+use confman_core::proposal::{ActivateStandby, Command, GovernCluster, PublishWaiting};
 use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_core::stamp::GovernanceStatement;
 use confman_testing::builders::{
@@ -74,7 +74,7 @@ pub(crate) fn any_history() -> impl Strategy<Value = History> {
         undo_window: Some(Period::from_secs(600)),
         ..PublishingOptions::default()
     };
-    let terms = select(vec![PublishingOptions::default(), undoable, expiring(), standby()]);
+    let options = select(vec![PublishingOptions::default(), undoable, expiring(), standby()]);
     let decision = select(vec![
         Decision::Approve,
         Decision::Publish,
@@ -88,7 +88,7 @@ pub(crate) fn any_history() -> impl Strategy<Value = History> {
     let rules = prop::option::of(select(vec![NO_APPROVERS, manual, UNREVIEWED, workflow(1)]));
     let settings = (select(vec![OWNER, "ann"]), rules, select(vec!["ada", "bob"]));
     let step = prop_oneof![
-        10 => (actor(), terms).prop_map(|(who, terms)| Step::Submit(who, terms)),
+        10 => (actor(), options).prop_map(|(who, options)| Step::Submit(who, options)),
         8 => (actor(), 0..2_usize, decision).prop_map(|(who, which, decision)| Step::Review(who, which, decision)),
         5 => (actor(), 0..2_usize).prop_map(|(who, which)| Step::Activate(who, which)),
         5 => settings.prop_map(|(who, rules, publisher)| Step::Govern(who, rules, publisher)),
@@ -132,7 +132,7 @@ fn unapproved_requester(world: &World, event: &AuditEvent) -> Option<String> {
     let is_related = |other: &AuditEvent| {
         let other = other.workflow.as_ref();
         other.is_some_and(|it| {
-            it.request_id == own.request_id || (it.terms.standby.is_some() && it.digest == own.digest)
+            it.request_id == own.request_id || (it.options.standby.is_some() && it.digest == own.digest)
         })
     };
     let related = || world.state.audit().iter().filter(|other| is_related(other));
@@ -194,11 +194,11 @@ fn commands(world: &World, step: Step) -> Vec<Command> {
             .map_or("r0", |it| it.request_id.as_str())
     };
     let command = match step {
-        Step::Submit(who, terms) => {
+        Step::Submit(who, options) => {
             let text = world.log.len().to_string();
             let wanted = RequestSpec {
                 more: spec("", "limit", &text).changes().collect(),
-                terms,
+                options,
                 ..spec("payments", "rate", &text)
             };
             Command::SubmitRequest(world.submission(who, &format!("r{text}"), wanted))
@@ -222,12 +222,12 @@ fn commands(world: &World, step: Step) -> Vec<Command> {
         Step::EnableReview => enable_review(world),
         Step::Wait(_) => {
             let ids = world.state.requests().map(|request| request.id.clone());
-            let trigger = |request_id| PublishHeld {
+            let trigger = |request_id| PublishWaiting {
                 request_id,
                 verdict: None,
                 refusal: None,
             };
-            return ids.map(trigger).map(Command::PublishHeld).collect();
+            return ids.map(trigger).map(Command::PublishWaiting).collect();
         }
     };
     vec![command]

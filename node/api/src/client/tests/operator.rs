@@ -186,7 +186,7 @@ fn submission() -> SubmitRequest {
         to_version: None,
         draft: None,
         more: Vec::new(),
-        terms: crate::publish_request::PublishingOptions::default(),
+        options: crate::publish_request::PublishingOptions::default(),
         expected_revision: None,
         amends: None,
         reverts: None,

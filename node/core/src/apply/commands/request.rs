@@ -6,7 +6,7 @@ pub(super) mod approve_request;
 pub(super) mod dismiss_approval;
 pub(super) mod open_request;
 pub(super) mod publish_approved;
-pub(super) mod publish_held;
+pub(super) mod publish_waiting;
 pub(super) mod reject_request;
 pub(super) mod report_pull_request_check;
 pub(super) mod submit_request;

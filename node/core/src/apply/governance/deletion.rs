@@ -62,7 +62,7 @@ pub(crate) fn find_loosenings<V: StateView>(
     }
     let mut loosened = Vec::new();
     if !context.has(Feature::ComposableSettings) {
-        // The labels hold the rollout safeguards.
+        // The labels hold the rollout settings.
         namespace.settings.labels.clear();
     } else if inherits_values(context, lineage)? {
         loosened.push(Loosening::new(stored_text::readers_lose_inherited_values()));

@@ -83,7 +83,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
         check_rollout_can_go(
             context,
             current,
-            change.applied_to(&current.settings).safeguards().scope(),
+            change.applied_to(&current.settings).rollout_settings().scope(),
         )?;
     }
 
@@ -125,7 +125,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
         is_sensitive: false,
         waits_for_publisher: false,
         key_states: Vec::new(),
-        terms: PublishingOptions::default(),
+        options: PublishingOptions::default(),
         is_held: false,
         undone: None,
         inheritance: None,
@@ -137,7 +137,7 @@ pub(crate) fn open_governance_request_with<V: StateView>(
     // A recovery waits for its delay instead of approvals, unless its new admins must approve to turn review on.
     let turns_review_on = request.awaits_new_admins();
     if request.is_admin_recovery() {
-        request.terms.publish_at = Some(RecoverAdmins::DELAY.end_from(context.time));
+        request.options.publish_at = Some(RecoverAdmins::DELAY.end_from(context.time));
         if !turns_review_on {
             (request.required_approvals, request.state, request.is_held) = (0, RequestState::Approved, true);
         }

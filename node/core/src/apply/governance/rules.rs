@@ -30,7 +30,7 @@ use crate::namespace::{
 };
 use crate::outcome::Rejection;
 use crate::review_rules::InvalidRule;
-use crate::safeguards::{MAX_SAFEGUARDS_BYTES, RolloutSettings, SAFEGUARDS_LABEL, validate_label};
+use crate::rollout_settings::{MAX_ROLLOUT_SETTINGS_BYTES, RolloutSettings, SAFEGUARDS_LABEL, validate_label};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 use crate::webhook::WebhookTarget;
@@ -69,7 +69,7 @@ pub(crate) fn check_settings<V: StateView>(
                 goes_with_object: _,
                 freeze,
             },
-        safeguards_cache: _,
+        rollout_settings_cache: _,
     } = settings;
 
     check_length(
@@ -110,7 +110,7 @@ pub(crate) fn check_settings<V: StateView>(
 
 /// Validates the rollout rules that `settings` give to the namespace at `path`. The rules that it already has pass, so
 /// that a mistake from before they were validated does not block other changes.
-pub(crate) fn check_new_safeguards<V: StateView>(
+pub(crate) fn check_new_rollout_settings<V: StateView>(
     context: &Context<'_, V>,
     path: &NamespacePath,
     settings: &NamespaceSettings,
@@ -138,13 +138,13 @@ fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
     }
 }
 
-/// The rollout safeguards in `settings`. Empty before cluster version 3, when the safeguards label had no meaning.
-pub(crate) fn effective_safeguards<V: StateView>(
+/// The rollout settings in `settings`. Empty before cluster version 3, when the safeguards label had no meaning.
+pub(crate) fn effective_rollout_settings<V: StateView>(
     context: &Context<'_, V>,
     settings: &NamespaceSettings,
 ) -> RolloutSettings {
     if context.has(Feature::Safeguards) {
-        settings.safeguards()
+        settings.rollout_settings()
     } else {
         RolloutSettings::default()
     }
@@ -168,7 +168,7 @@ fn check_labels<V: StateView>(context: &Context<'_, V>, labels: &BTreeMap<String
                 .map_err(|detail| Refusal::invalid_field("labels", detail));
         }
         if context.has(Feature::Safeguards) && name == SAFEGUARDS_LABEL {
-            check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
+            check_length("labels", Some(value), MAX_ROLLOUT_SETTINGS_BYTES)?;
             let invalid =
                 |error| Refusal::invalid_field("labels", stored_text::label_describes_no_rollouts(name, &error));
             return RolloutSettings::parse(value).map(drop).map_err(invalid);
@@ -205,7 +205,7 @@ pub(crate) fn find_loosenings<V: StateView>(
                 goes_with_object: _,
             },
         labels,
-        safeguards_cache: _,
+        rollout_settings_cache: _,
         // One admin may change these.
         display_name: _,
         description: _,
@@ -213,7 +213,7 @@ pub(crate) fn find_loosenings<V: StateView>(
     } = new;
 
     let mut weakened =
-        effective_safeguards(context, &old.settings).find_loosenings(&effective_safeguards(context, new));
+        effective_rollout_settings(context, &old.settings).find_loosenings(&effective_rollout_settings(context, new));
     weakened
         .extend(DeployScopes::from_labels(&old.settings.labels).find_loosenings(&DeployScopes::from_labels(labels)));
 

@@ -20,7 +20,7 @@ use crate::deploy::{DeployRecord, written_together};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::Command;
 use crate::rollout::{HeldState, Rollout, WithheldChange, governing_rollout};
-use crate::safeguards::RolloutScope;
+use crate::rollout_settings::RolloutScope;
 use crate::state::{Change, StateView};
 use crate::stored_text;
 use crate::unsettled::History;

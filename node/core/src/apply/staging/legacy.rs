@@ -36,7 +36,7 @@ pub(super) fn stage_changes<V: StateView>(
         } else if let Change::PutEntry(entry) = change {
             source.get_or_insert_with(|| entry.namespace.clone());
         } else if let Change::PutRequest(request) = change
-            && request.terms.expires_after.is_some()
+            && request.options.expires_after.is_some()
             && request
                 .undone
                 .as_ref()
@@ -139,7 +139,7 @@ fn end_held_values<V: StateView>(
 
 /// Starts or ends the rollout of `namespace` as its settings say, and restarts an attempt whose stage is gone.
 fn follow_settings<V: StateView>(context: &Context<'_, V>, namespace: &mut ConfigNamespace) -> ApplyResult<(), V> {
-    let (rules, index) = (namespace.settings.safeguards().rollout, context.position.index);
+    let (rules, index) = (namespace.settings.rollout_settings().rollout, context.position.index);
     // An empty `Rollout` has no `enabled_at`, which marks it as removed.
     let mut rollout = match (rules, namespace.active_rollout()) {
         (None, None) => return Ok(()),
@@ -241,7 +241,8 @@ impl Publish {
                 let is_undone = request.undone.as_ref().is_some_and(|it| it.position.index == index);
                 let published = request.steps.iter().find(|step| step.kind == StepKind::Published);
                 publish.undoes = published.map(|step| step.position.index).filter(|_| is_undone);
-                publish.change.is_urgent = request.is_urgent() || (is_undone && request.terms.expires_after.is_some());
+                publish.change.is_urgent =
+                    request.is_urgent() || (is_undone && request.options.expires_after.is_some());
             }
         }
         Ok(publish)
@@ -333,7 +334,7 @@ impl Publish {
         let is_gated = waits_for_ancestor(iter_lineage(&context.lineage(source)?), source, (index, index)).is_some();
         if let Some(rules) = namespace
             .settings
-            .safeguards()
+            .rollout_settings()
             .rollout
             .filter(|_| is_valid && !is_gated)
         {

@@ -20,7 +20,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::{Command, PublishDeploy};
 use crate::rollout::{Rollout, WithheldChange, governing_rollout};
-use crate::safeguards::RolloutScope;
+use crate::rollout_settings::RolloutScope;
 use crate::state::{Change, StateView};
 use crate::unsettled::{History, Stack, Withheld};
 use crate::verdict::ValidatedViews;

@@ -11,7 +11,7 @@ use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::unsettled::check_rollout_can_go;
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::rollout::{HeldState, Rollout, WithheldChange, governing_rollout};
-use crate::safeguards::RolloutScope;
+use crate::rollout_settings::RolloutScope;
 use crate::state::StateView;
 
 /// Makes the rollout of `namespace` match its settings, and restarts an attempt whose stage is gone.
@@ -52,16 +52,17 @@ fn wanted_scope<V: StateView>(
     namespace: &ConfigNamespace,
 ) -> ApplyResult<Option<RolloutScope>, V> {
     let scope_of = |found: &ConfigNamespace| found.rollout_or_watch().map(|rollout| rollout.scope);
-    let safeguards = namespace.settings.safeguards();
-    let full = safeguards.scope();
+    let rollout_settings = namespace.settings.rollout_settings();
+    let full = rollout_settings.scope();
     // A ledger that covers more than HTTP readers has had its handover, so it follows the settings directly.
     if full == scope_of(namespace) || scope_of(namespace).is_some_and(|scope| scope != RolloutScope::Readers) {
         return Ok(full);
     }
     let stored = context.view.namespace(&namespace.path).map_err(ApplyError::Storage)?;
-    let awaits_handover = stored.is_some_and(|stored| stored.settings.safeguards().awaits_handover(scope_of(&stored)));
+    let awaits_handover =
+        stored.is_some_and(|stored| stored.settings.rollout_settings().awaits_handover(scope_of(&stored)));
     if awaits_handover || namespace.claim.is_none() {
-        return Ok(safeguards.rollout.map(|_| RolloutScope::Readers));
+        return Ok(rollout_settings.rollout.map(|_| RolloutScope::Readers));
     }
     Ok(full)
 }

@@ -44,10 +44,10 @@ pub(crate) fn publish_activation<V: StateView>(
         requested_by: publisher.principal().clone(),
         steps: [&submission].into_iter().chain(standby.approvals()).cloned().collect(),
         resubmits: None,
-        terms: PublishingOptions {
+        options: PublishingOptions {
             expires_after: Some(period),
             available_for: None,
-            ..standby.terms
+            ..standby.options
         },
         requirements: Requirements::default(),
         pull_request_check: None,

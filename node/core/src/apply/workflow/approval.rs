@@ -107,7 +107,7 @@ pub(super) fn replace_namesakes<V: StateView>(
             continue;
         }
         let mut other = context.load_request(id)?;
-        if other.state == RequestState::Approved && other.terms.standby == standby.terms.standby {
+        if other.state == RequestState::Approved && other.options.standby == standby.options.standby {
             let note = stored_text::standby_replaced_by(&standby.id);
             supersede_approved(context, journal, &mut other, lineage, note)?;
         }

@@ -119,12 +119,12 @@ fn composes_with_later_versions<V: StateView>(
         // would be overwritten. A scheduled request may also follow an earlier one, but only for a key that it writes,
         // and not as a revert.
         let would_end_it = number == last && expiry.is_some() && !change.is_unchanged;
-        let follows = request.terms.publish_at.is_some_and(|own| {
+        let follows = request.options.publish_at.is_some_and(|own| {
             let was_waiting = other.submitted < submitted;
-            other.terms.publish_at.map_or(was_waiting, |it| it <= own)
+            other.options.publish_at.map_or(was_waiting, |it| it <= own)
         });
         let composes =
-            (other.terms.expires_after.is_some() && !would_end_it) || (follows && !change.is_unchanged && !is_revert);
+            (other.options.expires_after.is_some() && !would_end_it) || (follows && !change.is_unchanged && !is_revert);
         if !composes {
             return Ok(false);
         }

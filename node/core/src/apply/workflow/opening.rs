@@ -47,8 +47,8 @@ use crate::webhook::WebhookEvent;
 
 use super::composition::{keys_of_open_requests, permanent_digest};
 use super::decide::{check_rule_count, find_revision_mismatch};
+use super::publishing;
 use super::revision;
-use super::terms;
 
 /// The inputs for opening a publish request. `caller` must already be authorized to submit.
 pub(crate) struct Submission<'a> {
@@ -112,11 +112,11 @@ pub(crate) fn check_submitted_keys<V: StateView>(
     namespace: &NamespacePath,
     lineage: &Lineage,
     spec: &RequestSpec,
-    is_object: bool,
 ) -> ApplyResult<(), V> {
     let keys: Vec<KeyWrite<'_>> = spec.keys().map(|key| (key, None)).collect();
-    let write = Write::new(WriteKind::Submit { spec, is_object }, namespace, lineage, None);
-    write.check(context, Stage::Start, &keys)
+    // Only the rule about secrets asks where a request comes from, and it needs the values.
+    let kind = WriteKind::Submit { spec, is_object: false };
+    Write::new(kind, namespace, lineage, None).check(context, Stage::Start, &keys)
 }
 
 pub(crate) fn open_request<V: StateView>(
@@ -201,7 +201,7 @@ fn find_instant_rollback<V: StateView>(
         && effect.is_some()
         && spec.operation == Operation::Rollback
         && spec.more.is_empty()
-        && spec.terms.is_empty()
+        && spec.options.is_empty()
         && is_authorized(iter_lineage(lineage), &caller.actor, Action::Rollback);
     let Some(number) = spec.to_version.filter(|_| is_eligible) else {
         return Ok(None);
@@ -226,7 +226,7 @@ fn displaces_activation<V: StateView>(
     request: &PublishRequest,
     write: &Write<'_>,
 ) -> ApplyResult<bool, V> {
-    if request.is_standby() || request.terms.publish_at.is_some_and(|due| due > context.time) {
+    if request.is_standby() || request.options.publish_at.is_some_and(|due| due > context.time) {
         return Ok(false);
     }
     let keys = request.effective_values();
@@ -244,7 +244,7 @@ fn reconsider_unchanged_keys<V: StateView>(
     submission: &Submission<'_>,
     keys: &mut [ProposedChange],
 ) -> ApplyResult<(), V> {
-    let (namespace, terms) = (submission.namespace, submission.spec.terms);
+    let (namespace, options) = (submission.namespace, submission.spec.options);
     if context.has(Feature::UnsettledChanges) {
         compare_with_unsettled_values(context, submission, keys)?;
     } else {
@@ -253,8 +253,8 @@ fn reconsider_unchanged_keys<V: StateView>(
     // A request for later cannot rely on today's values. A standby change writes all its keys, as does a scheduled
     // request that would otherwise change nothing. Any scheduled request writes the keys that open requests may change
     // first.
-    let is_scheduled = terms.publish_at.is_some_and(|time| time > context.time);
-    let is_all_changed = terms.standby.is_some() || (is_scheduled && changed_keys(keys).next().is_none());
+    let is_scheduled = options.publish_at.is_some_and(|time| time > context.time);
+    let is_all_changed = options.standby.is_some() || (is_scheduled && changed_keys(keys).next().is_none());
     let contested = is_scheduled.then(|| keys_of_open_requests(context, namespace));
     let contested = contested.transpose()?.unwrap_or_default();
     for key in keys {
@@ -291,7 +291,7 @@ fn compare_with_unsettled_values<V: StateView>(
                 let permanent = stack.layers().find(|layer| layer.temporary.is_none());
                 let is_permanent = permanent.and_then(|layer| layer.digest) == key.value().map(ConfigValue::digest);
                 key.state.is_unchanged = is_permanent && lists_all_keys;
-            } else if newest.change.has_failed() || (submission.spec.terms.urgent && !lists_all_keys) {
+            } else if newest.change.has_failed() || (submission.spec.options.urgent && !lists_all_keys) {
                 withheld_values.insert(position);
             }
         }
@@ -439,8 +439,8 @@ fn determine_initial_state<V: StateView>(
         return Ok(InitialState::AlreadyApplied(Box::new(earlier)));
     }
 
-    let terms = submission.spec.terms;
-    let is_for_later = terms.standby.is_some() || terms.publish_at.is_some();
+    let options = submission.spec.options;
+    let is_for_later = options.standby.is_some() || options.publish_at.is_some();
     let may_lack_key = is_for_later && context.has(Feature::TemporaryChanges);
     for key in changed_keys(keys) {
         // Deleting a key again makes a temporary deletion permanent, or repeats a failed one.
@@ -572,7 +572,7 @@ fn build_request<V: StateView>(
 
     let (requester, cluster) = (caller.principal(), context.cluster()?);
     let mut first = submission_step(context, &cluster.identity, caller, StoredText::comment_of(spec));
-    if spec.terms.urgent {
+    if spec.options.urgent {
         // The requester counts among those who could lift a freeze.
         first
             .groups
@@ -609,7 +609,7 @@ fn build_request<V: StateView>(
         is_sensitive: false,
         waits_for_publisher: workflow.waits_for_publisher(),
         key_states: Vec::new(),
-        terms: spec.terms,
+        options: spec.options,
         is_held: false,
         undone: None,
         inheritance: None,
@@ -620,7 +620,7 @@ fn build_request<V: StateView>(
 
     request.set_key_states(states);
     let has_secrets = request.effective_changes().any(|change| change.is_masked());
-    request.terms = terms::with_defaults(spec.terms, lineage, has_secrets);
+    request.options = publishing::with_defaults(spec.options, lineage, has_secrets);
     request.digest = request.digest_of_changes(&cluster.cluster_id);
     Ok(request)
 }

@@ -61,5 +61,5 @@ fn may_be_undone<V: StateView>(
         return Ok(true);
     };
     let writer = context.view.request(&id).map_err(ApplyError::Storage)?;
-    Ok(writer.is_none_or(|writer| writer.undone.is_some() && writer.terms.expires_after.is_none()))
+    Ok(writer.is_none_or(|writer| writer.undone.is_some() && writer.options.expires_after.is_none()))
 }

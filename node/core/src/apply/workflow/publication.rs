@@ -170,7 +170,7 @@ fn write_versions<V: StateView>(
 ) -> ApplyResult<Vec<PublishedKey>, V> {
     let (request, namespace) = (&*publication.request, &publication.request.namespace);
     let lifetime = request
-        .terms
+        .options
         .expires_after
         .map_or(Lifetime::Permanent, Lifetime::ExpiresAfter);
 

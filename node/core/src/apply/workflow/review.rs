@@ -29,7 +29,7 @@ use crate::state::StateView;
 use crate::stored_text::StoredText;
 
 use super::machine_review::{MachineReview, reviewed_namespace};
-use super::terms::reject_hold;
+use super::publishing::reject_hold;
 
 /// A review and the request that it refers to, loaded and matched by `Review::load`.
 pub(crate) struct Review<'a> {

@@ -158,7 +158,7 @@ fn with_applicable_window<'a, V: StateView>(
         && let Some(index) = undo.request.published_index()
         && allows_late_undo(context, undo.lineage, index)?
     {
-        request.to_mut().terms.undo_window = Some(Workflow::MAX_UNDO_WINDOW);
+        request.to_mut().options.undo_window = Some(Workflow::MAX_UNDO_WINDOW);
     }
     Ok(request)
 }

@@ -8,8 +8,8 @@ pub(crate) use self::table::Stage;
 use self::table::{Rule, rules_at};
 use super::composition::check_replaces_nothing_unseen;
 use super::publish::check_not_final;
+use super::publishing::{check_options, reject_hold, with_defaults};
 use super::spec::check_key_count;
-use super::terms::{check_terms, reject_hold, with_defaults};
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, Lineage, check_key_is_not_namespace};
 use crate::apply::folders::{check_folder_owners, check_restored_keys};
@@ -22,7 +22,7 @@ use crate::apply::validation::{
     ValidationTarget, check_protected, check_verdict_is_current, check_violations, check_warnings, rules_for_key,
 };
 use crate::cluster_version::Feature;
-use crate::effect::{Edit, Effect};
+use crate::effect::{Edit, Effect, new_values};
 use crate::entry::Version;
 use crate::hold::Hold;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -138,7 +138,7 @@ impl<'a> Write<'a> {
             Rule::OwnReview => Ok(self.check_workflow_asks_no_review(keys)?),
             Rule::EffectReview => self.check_effect_needs_no_review(context),
             Rule::KeyCount => Ok(check_key_count(lineage, keys.len())?),
-            Rule::Options => Ok(check_terms(self.options(), lineage, context.time)?),
+            Rule::Options => Ok(check_options(self.options(), lineage, context.time)?),
 
             Rule::CurrentVerdict => check_verdict_is_current(context, &self.target, self.verdict),
             Rule::Schemas => Ok(self.check_schemas()?),
@@ -228,7 +228,7 @@ impl<'a> Write<'a> {
             return Ok(());
         }
         for (key, value) in new_values(keys) {
-            let protection = check_protected(&rules_for_key(self.verdict, key), key, value);
+            let protection = check_protected(rules_for_key(self.verdict, key), key, value);
             if protection.is_err() && matches!(self.kind, WriteKind::Submit { is_object: true, .. }) {
                 return Err(Rejection::PlainSecretInObject { key: key.clone() });
             }
@@ -329,17 +329,12 @@ impl<'a> Write<'a> {
         if let WriteKind::Submit { spec, .. } = self.kind {
             // The namespace's `autoUndo` is no reason to reject a request that did not ask for it.
             return PublishingOptions {
-                auto_undo: spec.terms.auto_undo,
-                ..with_defaults(spec.terms, self.target.lineage, false)
+                auto_undo: spec.options.auto_undo,
+                ..with_defaults(spec.options, self.target.lineage, false)
             };
         }
         self.published_request()
-            .map(|request| request.terms)
+            .map(|request| request.options)
             .unwrap_or_default()
     }
-}
-
-/// Leaves out the deletions among `keys`.
-fn new_values<'k>(keys: &[KeyWrite<'k>]) -> impl Iterator<Item = (&'k ConfigKey, &'k ConfigValue)> {
-    keys.iter().filter_map(|(key, value)| Some((*key, (*value)?)))
 }

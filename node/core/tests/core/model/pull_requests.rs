@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use confman_core::cluster::NEWEST_VERSION;
-use confman_core::cluster_version::REVIEW_RULES_VERSION;
+use confman_core::cluster_version::Feature;
 use confman_testing::git_history::{GitAction, GitWorld, MACHINE, Policy, any_git_history, edited};
 use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::TestRunner;
@@ -481,5 +481,5 @@ fn check_random_histories(version: u16) {
 fn random_histories_publish_exactly_what_was_approved() {
     check_random_histories(NEWEST_VERSION);
     // Logs from before contribution by content must still replay.
-    check_random_histories(REVIEW_RULES_VERSION);
+    check_random_histories(Feature::ReviewRules.version());
 }

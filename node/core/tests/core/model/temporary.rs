@@ -13,7 +13,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{LogPosition, Period, StandbyName};
 use confman_core::namespace::Workflow;
 use confman_core::namespace::{Freeze, Governance};
-use confman_core::proposal::{ActivateStandby, Command, OpenRequest, Proposal, PublishHeld};
+use confman_core::proposal::{ActivateStandby, Command, OpenRequest, Proposal, PublishWaiting};
 use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_core::state::Change;
 use confman_core::value::ConfigValue;
@@ -40,7 +40,7 @@ enum Kind {
 }
 
 impl Kind {
-    fn terms(self) -> PublishingOptions {
+    fn options(self) -> PublishingOptions {
         let is_standby = self == Self::UrgentStandby;
         PublishingOptions {
             undo_window: (self == Self::Undoable).then_some(Period::from_secs(60)),
@@ -115,12 +115,12 @@ impl Oracle {
         let n = (0..self.requests.len()).find(|n| version.value == Some(value_of(*n)));
         let n = n.ok_or("nobody requested the value")?;
         let request = &self.requests[n];
-        let (terms, is_activation) = (request.kind.terms(), matches!(action, Action::Activate(..)));
-        let passes_freeze = terms.urgent && request.approvers.contains("ruth");
+        let (options, is_activation) = (request.kind.options(), matches!(action, Action::Activate(..)));
+        let passes_freeze = options.urgent && request.approvers.contains("ruth");
         if !self.temporary_values_return {
             self.layers.retain(|layer| layer.ends_at.is_none());
         }
-        let ends_at = terms.expires_after.map(|_| self.now + 1);
+        let ends_at = options.expires_after.map(|_| self.now + 1);
         self.layers.push(Layer {
             at,
             request: n,
@@ -134,7 +134,7 @@ impl Oracle {
             ),
             (passes_freeze || !self.is_frozen, "it passed a freeze"),
             (
-                is_activation == terms.standby.is_some(),
+                is_activation == options.standby.is_some(),
                 "exactly standby changes are activated",
             ),
             (!matches!(action, Action::Activate(_, ROBOT)), "a machine activated it"),
@@ -190,7 +190,7 @@ fn put_payments(freeze: Option<Freeze>) -> Command {
 }
 
 fn trigger(id: &str, refusal: Option<&str>) -> Command {
-    Command::PublishHeld(PublishHeld {
+    Command::PublishWaiting(PublishWaiting {
         refusal: refusal.map(str::to_owned),
         request_id: request_id(id),
         verdict: None,
@@ -241,7 +241,7 @@ impl State {
                 actor: caller(REQUESTER),
                 namespace: path("/payments"),
                 spec: RequestSpec {
-                    terms: kind.terms(),
+                    options: kind.options(),
                     ..spec("/payments", "rate", &self.oracle.requests.len().to_string())
                 },
                 resubmits: None,

@@ -11,7 +11,7 @@ use confman_core::cluster::NEWEST_VERSION;
 use confman_core::ids::{LogPosition, Period};
 use confman_core::namespace::{Freeze, Governance};
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{Command, FailedRollout, OpenRequest, Proposal, PublishHeld, UndoRollout};
+use confman_core::proposal::{Command, FailedRollout, OpenRequest, Proposal, PublishWaiting, UndoRollout};
 use confman_core::publish_request::{Decision, PublishingOptions, RequestSpec};
 use confman_testing::builders::{
     caller, governance, http_review_command, path, proposal, put_namespace_command, request_id, seconds, settings,
@@ -212,7 +212,7 @@ impl SystemUnderTest {
                 actor: caller("ada"),
                 namespace: path("/payments"),
                 spec: RequestSpec {
-                    terms: PublishingOptions {
+                    options: PublishingOptions {
                         undo_window: undo.map(|_| Period::from_secs(UNDO_SECONDS)),
                         auto_undo: undo == Some(true),
                         publish_at: scheduled.then(|| seconds(PUBLISH_AT)),
@@ -226,7 +226,7 @@ impl SystemUnderTest {
             Action::Approve(n) => self.review("bob", &self.ids[n], Decision::Approve),
             Action::Publish(n) => self.review("carol", &self.ids[n], Decision::Publish),
             Action::Undo(n, who) => self.review(who, &self.ids[n], Decision::Undo),
-            Action::Trigger(n) => Command::PublishHeld(PublishHeld {
+            Action::Trigger(n) => Command::PublishWaiting(PublishWaiting {
                 refusal: None,
                 request_id: request_id(&self.ids[n]),
                 verdict: None,

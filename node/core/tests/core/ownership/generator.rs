@@ -261,12 +261,12 @@ impl Generator {
         let is_by_bob = self.chance(1, 4) && !self.history.book.leavers.contains(BOB.holder);
         let author = if is_by_bob { BOB } else { self.pick(&KEYS) };
         let key = format!("v{}", self.history.script.next_number());
-        let terms = if self.chance(1, 2) {
+        let options = if self.chance(1, 2) {
             format!("publish-at={}", self.history.script.now() + 300)
         } else {
             format!("standby={key}")
         };
-        let line = format!("{author} asks {DEV}/{key} {terms}");
+        let line = format!("{author} asks {DEV}/{key} {options}");
         let change = Change::new(Purpose::Value { path: DEV, key }, &[author]);
         let Some(id) = self.history.begin(&line, change) else {
             return;
@@ -408,8 +408,8 @@ impl Generator {
     /// Activates an approved standby change, or has the leader look at a request, usually once that is due.
     fn release(&mut self, request: &PublishRequest) {
         let id = request.id.as_str();
-        let due = request.terms.publish_at.map(to_seconds);
-        let line = if request.terms.standby.is_some()
+        let due = request.options.publish_at.map(to_seconds);
+        let line = if request.options.standby.is_some()
             && self.chance(3, 4)
             && let Some(publisher) = self.pick_login(Role::Publisher, DEV)
         {

@@ -6,7 +6,7 @@ use confman_core::identity::Identity;
 use confman_core::ids::Timestamp;
 use confman_core::proposal::{Command, ReportPullRequestCheck, SetIdentity};
 use confman_core::publish_request::{Evidence, PublishRequest, PullRequestCheck};
-use confman_core::pull_request::{Directory, ManifestTerms, ReviewDecision, Team, Writers};
+use confman_core::pull_request::{Directory, ManifestOptions, ReviewDecision, Team, Writers};
 use confman_core::reviewers::count_approvals;
 use confman_testing::builders::{caller, request_id};
 use confman_testing::forge::{Branch, Files, account, forge_identity, writers};
@@ -16,7 +16,7 @@ use confman_testing::world::{World, lineage};
 use super::step::Step;
 
 impl Step<'_> {
-    /// Applies the target `KEY=VALUE,KEY=delete` to `files`. With `terms`, the options replace the files' terms.
+    /// Applies the target `KEY=VALUE,KEY=delete` to `files`. With `terms`, the step's options replace those of the files.
     pub(super) fn edit_files(&self, files: &Files) -> Files {
         let mut files = files.clone();
         for (name, value) in self.target.split(',').filter_map(|edit| edit.split_once('=')) {
@@ -26,8 +26,8 @@ impl Step<'_> {
                 .extend(value.parse::<u8>().map(|value| (name.to_owned(), value)));
         }
         if self.has("terms") {
-            files.terms = ManifestTerms {
-                request: self.terms(),
+            files.options = ManifestOptions {
+                request: self.options(),
                 prune: self.has("prune"),
             };
         }

@@ -200,7 +200,7 @@ impl Step<'_> {
                 to_version,
                 draft,
                 more: self.list("with").into_iter().filter_map(also).collect(),
-                terms: self.terms(),
+                options: self.options(),
                 ..spec(namespace.as_str(), key.as_str(), "0")
             },
             resubmits: self.option("again").map(request_id),

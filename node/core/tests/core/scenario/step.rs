@@ -18,12 +18,12 @@ use confman_core::namespace::{
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     ActivateStandby, Command, DeclareNamespace, DeclaredAccess, DeclaredLogins, DeclaredRoles, DismissApproval,
-    FailedRollout, GovernCluster, MoveRollout, Precondition, PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins,
-    RecoverCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep,
-    SubmitRequest, UndoRollout,
+    FailedRollout, GovernCluster, MoveRollout, Precondition, PublishWaiting, PutEntry, RaiseClusterVersion,
+    RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, RolloutOutcome, RolloutResult,
+    RolloutStep, SubmitRequest, UndoRollout,
 };
 use confman_core::publish_request::{Decision, Operation, PublishingOptions, Subject};
-use confman_core::safeguards::SAFEGUARDS_LABEL;
+use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
     KEY, caller, claim, cluster_id, http_review_command, initialise_at, nonce, path, put_entry_command, request_id,
@@ -92,7 +92,7 @@ impl<'a> Step<'a> {
     }
 
     /// `undo=1h auto-undo publish-at=SECONDS urgent expires=1h standby=NAME available=7d`
-    pub(super) fn terms(&self) -> PublishingOptions {
+    pub(super) fn options(&self) -> PublishingOptions {
         PublishingOptions {
             undo_window: self.period("undo"),
             auto_undo: self.has("auto-undo"),
@@ -241,7 +241,7 @@ impl<'a> Step<'a> {
             "withdraws" => self.review(world, Decision::Withdraw),
             "publishes" => self.review(world, Decision::Publish),
             "undoes" => self.review(world, Decision::Undo),
-            "triggers" => Command::PublishHeld(PublishHeld {
+            "triggers" => Command::PublishWaiting(PublishWaiting {
                 refusal: self.option("refusal").map(str::to_owned),
                 request_id: request_id(self.target),
                 verdict: self.request_verdict(world),
@@ -474,7 +474,7 @@ impl<'a> Step<'a> {
         if self.has("delete") {
             (desired.operation, desired.value) = (Operation::Delete, None);
         }
-        desired.terms = self.terms();
+        desired.options = self.options();
         desired.on_behalf_of = self.list("for").into_iter().map(str::to_owned).collect();
         let mut statement = world.requester_statement(self.who, self.target, &desired);
         self.option_or("object", self.target).clone_into(&mut statement.name);

@@ -177,7 +177,7 @@ fn breaks_earlier_rules(view: &SnapshotView<'_>, event: &AuditEvent, is_review_o
     };
     if event.action == AuditAction::ConfigUnreviewed {
         // They take this for a direct write, which never expires and has no `restsOn`.
-        return Ok(workflow.terms.expires_after.is_some() || needs_full_export(event));
+        return Ok(workflow.options.expires_after.is_some() || needs_full_export(event));
     }
     Ok(is_review_off || event.is_of_unreviewed_request() || is_late_undo(view, event)?)
 }
@@ -188,7 +188,7 @@ fn is_late_undo(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<bool, Rea
     let Some(workflow) = event.workflow.as_ref().filter(|_| is_automatic) else {
         return Ok(false);
     };
-    let (Some(window), None) = (workflow.terms.undo_window, workflow.terms.expires_after) else {
+    let (Some(window), None) = (workflow.options.undo_window, workflow.options.expires_after) else {
         return Ok(false);
     };
     let published_at = view
@@ -261,7 +261,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     let cluster = cluster.ok_or_else(|| Problem::new(ProblemType::NotInitialised, "the cluster is not initialised"))?;
     let cluster_id = cluster.cluster_id.clone();
 
-    let permit = Arc::clone(app.audit_permits()).acquire_owned().await;
+    let permit = Arc::clone(&app.audit_permits).acquire_owned().await;
     // This view is at least as new as the head, so the search misses no event of the export.
     let search = app.read_blocking(move |view| {
         let had_owner = began_with_owner(view)?;
@@ -288,7 +288,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
 
     let exporter = AuditExporter {
         state: app.reader.state().clone(),
-        permits: Arc::clone(app.audit_permits()),
+        permits: Arc::clone(&app.audit_permits),
         scope,
         hiding_resets,
         is_review_off: had_owner,

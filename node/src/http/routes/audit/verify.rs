@@ -52,7 +52,7 @@ pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, P
         .count
         .min(first.saturating_add(limits::AUDIT_EVENTS_VERIFIED.value as u64));
     while verifier.error.is_none() && verifier.chain.count() < end {
-        let permit = app.audit_permits().acquire().await;
+        let permit = app.audit_permits.acquire().await;
         let head = head.clone();
         verifier = app
             .read_blocking(move |view| verifier.verify_batch(view, &head))

@@ -86,7 +86,7 @@ pub(super) async fn list(
     let limit = ctx.page_limit()?;
     let with_values = ctx.bool_parameter("values")?;
     let (start, previous_index) = start_position(ctx, namespace)?;
-    if previous_index.is_some_and(|previous_index| previous_index > app.validator().applied_position().index) {
+    if previous_index.is_some_and(|previous_index| previous_index > app.validator.applied_position().index) {
         // The previous page came from a node that is ahead of this one.
         app.read_barrier().await?;
     }
@@ -98,7 +98,7 @@ pub(super) async fn list(
         start,
         recursive: ctx.bool_parameter("recursive")?,
         with_failures: ctx.bool_parameter(failures::PARAMETER)?,
-        secrets: with_values.then(|| app.validator().secrets().clone()),
+        secrets: with_values.then(|| app.validator.secrets().clone()),
         prefix: to_stored(ctx.parameter("prefix").unwrap_or("")).into_owned(),
     };
 

@@ -18,14 +18,13 @@ use http::{Response, StatusCode};
 use super::super::write;
 use super::PREFIX;
 use crate::auth::access::is_allowed;
-pub use crate::compat::http_routes_config_meta::*;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 
 /// The path suffix that addresses a key's metadata.
-pub const SUFFIX: &str = target::META_SUFFIX;
+pub(crate) const SUFFIX: &str = target::META_SUFFIX;
 
 /// Maximum read-modify-write attempts when concurrent requests change the same key.
 const MAX_ATTEMPTS: u32 = 8;

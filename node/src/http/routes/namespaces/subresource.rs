@@ -151,7 +151,7 @@ pub(super) async fn dry_run_schema(
     mut warnings: Vec<Warning>,
 ) -> Result<Response<Body>, Problem> {
     warnings.extend(binding_warnings(app, path, settings).await?);
-    let (validator, path) = (app.validator().clone(), path.clone());
+    let (validator, path) = (app.validator.clone(), path.clone());
     let schema = settings.governance.schema.clone();
     let impact = run_blocking(move || validator.schema_impact(&path, schema.as_ref())).await?;
     let impact = impact.map_err(|error| match error {

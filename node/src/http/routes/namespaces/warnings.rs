@@ -49,7 +49,7 @@ pub(in crate::http::routes) async fn binding_warnings(
     path: &NamespacePath,
     settings: &NamespaceSettings,
 ) -> Result<Vec<Warning>, Problem> {
-    let validator = app.validator().clone();
+    let validator = app.validator.clone();
     let path = path.clone();
     let schema = settings.governance.schema.clone();
     app.read_blocking(move |view| validator.binding_warnings(view, &path, schema.as_ref()))
@@ -64,7 +64,7 @@ pub(super) async fn disarmed_standby_changes(
     settings: &NamespaceSettings,
 ) -> Result<Vec<Warning>, Problem> {
     let (caller, path, settings) = (caller.clone(), path.clone(), Box::new(settings.clone()));
-    let validator = app.validator().clone();
+    let validator = app.validator.clone();
     app.read_blocking(move |view| {
         let may_read = |other: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, other);
         let mut warnings = standby_warnings_for_settings(view, &path, &settings, &may_read)?;

@@ -35,7 +35,7 @@ fn problem_item(standby: &PublishRequest) -> Option<NowItem> {
         StandbyProblem::Lapsing(end) => (NowKind::Temporary, Some(end)),
     };
     Some(NowItem {
-        message: format!("{}: {problem}", standby.terms.standby?),
+        message: format!("{}: {problem}", standby.options.standby?),
         until,
         ..request_item(kind, standby)
     })

@@ -213,7 +213,7 @@ fn of_request(
 fn refusal(request: &PublishRequest, delivery: Option<&DeliveryView>) -> Option<&'static str> {
     if request.state != RequestState::Published || request.inverse_changes().next().is_none() {
         Some("has not published any value; choose one that has")
-    } else if request.terms.expires_after.is_some() || request.activates().is_some() {
+    } else if request.options.expires_after.is_some() || request.activates().is_some() {
         Some("is a temporary change; submit one with its own expiry in the target")
     } else if request.undone.is_some() {
         Some("was undone; resubmit it, and promote the new request")

@@ -67,7 +67,7 @@ impl ActionFinder {
     pub(in crate::http::routes) fn new(app: &App, ctx: &RequestContext) -> Result<Self, Problem> {
         Ok(Self {
             caller: ctx.authenticated()?.clone(),
-            validator: app.validator().clone(),
+            validator: app.validator.clone(),
             is_kubernetes_login: matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some()),
             rehearsals: Cell::new(0),
             undos: RefCell::default(),
@@ -260,7 +260,7 @@ impl ActionFinder {
         }
         // A Kubernetes login cannot undo over HTTP, so it needs a request that has a Kubernetes object.
         let has_channel = !self.is_kubernetes_login || self.decides_in_kubernetes(request);
-        if !(has_channel && request.terms.allows_undo() && self.may(view, Action::Submit, &request.namespace)) {
+        if !(has_channel && request.options.allows_undo() && self.may(view, Action::Submit, &request.namespace)) {
             return Ok(None);
         }
         let review = AuthenticatedReview {
@@ -375,7 +375,7 @@ impl ActionFinder {
         }
 
         // The revert would be refused or could be held up, so try it as an urgent one.
-        spec.terms.urgent = true;
+        spec.options.urgent = true;
         let Some(urgent) = self.rehearse_submission(view, path, spec)? else {
             return Ok((!needs_urgency).then(|| with_approvals(action, missing)));
         };

@@ -87,7 +87,7 @@ pub(super) fn temporary_view(
 }
 
 pub(super) async fn load_temporary_view(app: &App, request: &PublishRequest) -> Result<Option<TemporaryView>, Problem> {
-    if request.terms.standby.is_none() {
+    if request.options.standby.is_none() {
         return Ok(TemporaryView::from_request(request));
     }
     let request = request.clone();

@@ -170,7 +170,7 @@ impl OwnRequests {
     /// Returns how a closed request has failed, unless a person has since taken back or replaced what it published.
     fn setback(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Option<AttentionView>, ReadError> {
         if let Some(undo) = &request.undone {
-            let is_expiry = undo.by == Principal::nodes() && request.terms.expires_after.is_some();
+            let is_expiry = undo.by == Principal::nodes() && request.options.expires_after.is_some();
             let is_automatic = is_system(&undo.by) && !is_expiry;
             return Ok(is_automatic.then(|| note("undone", None, undo.at, undo.comment.as_deref())));
         }

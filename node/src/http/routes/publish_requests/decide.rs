@@ -36,7 +36,7 @@ fn parse_decision(action: &str) -> Option<Decision> {
 }
 
 /// Handles `{id}/approve`, `/reject`, `/withdraw`, `/publish` and `/undo`.
-pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let (_, action) = parse_path(ctx)?;
     let decision = parse_decision(action).ok_or_else(|| {
         let detail = "a publish request takes approve, reject, withdraw, publish and undo";
@@ -131,7 +131,7 @@ pub(crate) async fn activate(app: &App, ctx: &RequestContext, body: Body) -> Res
             return Err(problem);
         }
     }
-    let asked = duration.or(request.terms.expires_after).filter(|_| !end);
+    let asked = duration.or(request.options.expires_after).filter(|_| !end);
     let warn = move |activated: &PublishRequest| activation::early_end_warning(activated, asked?);
     propose_and_show(app, ctx, incoming, command_for(last), warn).await
 }

@@ -77,7 +77,7 @@ struct RequestListQuery {
 }
 
 /// Returns one page of publish requests. The scan is bounded, so a page may be short or empty without being the last.
-pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub(crate) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let query = RequestListQuery::from_query(ctx)?;
     let has_namespace = ctx.parameter("namespace").is_some();
@@ -275,7 +275,7 @@ impl RequestListQuery {
             return Ok(None);
         }
         // An urgent request also awaits those whose approval would help it to pass a freeze.
-        if request.terms.urgent {
+        if request.options.urgent {
             let effect = request.compute_effect(view, &lineage)?;
             let freezes = request.freezes_to_pass(&lineage, effect.as_ref(), cluster, now());
             if !freezes.is_empty() && assess_approval(&current, &lineage, identity, login, &freezes).would_count {

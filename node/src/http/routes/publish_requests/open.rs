@@ -31,13 +31,13 @@ use crate::http::{App, run_blocking};
 use crate::validate::ValidationError;
 
 /// Opens a publish request. Its changes are given directly, or computed from `reverts` or `restoreTo`.
-pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let is_dry_run = ctx.bool_parameter("dryRun")?;
     // The namespace is in the body, so the body must be read before the caller can be authorized.
     let bytes = body::read(ctx, body).await?;
     body::expect_json(ctx.headers())?;
     let (submission, is_change_set) = parse_body(&body::to_utf8(ctx.headers(), bytes.clone())?)?;
-    let terms = submission.terms();
+    let options = submission.options();
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Submit, &submission.namespace).await?;
 
     if (submission.reverts.is_none() || submission.changes.is_some()) && !submission.resolved.is_empty() {
@@ -72,7 +72,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         spec: RequestSpec {
             reason: submission.reason,
             on_behalf_of: submission.on_behalf_of,
-            terms,
+            options,
             expected_revision,
             amends: submission.amends,
             reverts: submission.reverts.clone().filter(|_| records_reverts),
@@ -114,7 +114,7 @@ async fn dry_run(
     unrecorded: Option<RequestId>,
 ) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
-    let (validator, state) = (app.validator().clone(), app.reader.state().clone());
+    let (validator, state) = (app.validator.clone(), app.reader.state().clone());
     let outcome = run_blocking(move || {
         validator.prepare(&mut command)?;
         Ok::<_, ValidationError>(state.read(|view| validator.dry_run(view, command))??)
@@ -190,7 +190,7 @@ fn parse_body(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
         return Ok((body::parse_request(bytes)?, true));
     }
     let single: OpenRequestBody = body::parse_request(bytes)?;
-    let terms = single.terms();
+    let options = single.options();
     let change = KeyChangeBody {
         key: single.key,
         operation: single.operation,
@@ -208,7 +208,7 @@ fn parse_body(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
         resubmits: single.resubmits,
         amends: single.amends,
         on_behalf_of: single.on_behalf_of,
-        ..ChangeSetBody::new(single.namespace).with_terms(terms)
+        ..ChangeSetBody::new(single.namespace).with_options(options)
     };
     Ok((set, false))
 }

@@ -196,7 +196,7 @@ pub(super) fn waiting_view(
 /// Describes `hold`, and for an urgent request who can let it pass a freeze.
 fn describe_hold(request: &PublishRequest, hold: Hold<'_>) -> WaitingView {
     let waiting = WaitingView::from_hold(hold);
-    let (Hold::Frozen(frozen, _), true) = (hold, request.terms.urgent) else {
+    let (Hold::Frozen(frozen, _), true) = (hold, request.options.urgent) else {
         return waiting;
     };
     let above = frozen
@@ -254,8 +254,11 @@ fn blocking_freeze(
     cluster: &ClusterRecord,
     may_read: MayRead<'_>,
 ) -> Option<WaitingView> {
-    let (view, hold) =
-        request.freeze_below(effect, cluster, request.terms.publish_at.unwrap_or_default().max(now()))?;
+    let (view, hold) = request.freeze_below(
+        effect,
+        cluster,
+        request.options.publish_at.unwrap_or_default().max(now()),
+    )?;
     let waiting = describe_hold(request, hold);
     Some(if *view.path() == request.namespace || may_read(view.path()) {
         waiting

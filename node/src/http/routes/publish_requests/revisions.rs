@@ -55,7 +55,7 @@ pub(crate) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Bod
             since = Some(RevisionDiffView {
                 id: id.clone(),
                 seen: *seen,
-                terms_changed: earlier.terms != request.terms,
+                options_changed: earlier.options != request.options,
                 keys: diff_revisions(gate, &earlier, &request)?,
             });
         }

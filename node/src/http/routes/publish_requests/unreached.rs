@@ -29,7 +29,7 @@ pub(super) fn find(
     request: &PublishRequest,
 ) -> Result<Vec<UnreachedView>, ReadError> {
     let mut found = Vec::new();
-    if request.terms.standby.is_none() || (request.state.is_final() && !request.awaits_expiry()) {
+    if request.options.standby.is_none() || (request.state.is_final() && !request.awaits_expiry()) {
         return Ok(found);
     }
 

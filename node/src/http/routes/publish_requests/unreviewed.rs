@@ -24,7 +24,7 @@ pub(in crate::http::routes) async fn warnings_before_write(
     caller: Option<&AuthenticatedCaller>,
     command: &Command,
 ) -> Vec<Warning> {
-    let needs_no_approvers = app.validator().namespace_of(command).is_some_and(|path| {
+    let needs_no_approvers = app.validator.namespace_of(command).is_some_and(|path| {
         let lineage = lineage(&app.reader.state().namespaces(), &path);
         effective_workflow(iter_lineage(&lineage)).min_approvers == 0
     });
@@ -40,7 +40,7 @@ pub(in crate::http::routes) async fn warnings_before_write(
 /// Ignores every failure, since the write itself reports it.
 async fn rehearse(app: &App, caller: Option<&AuthenticatedCaller>, mut command: Command) -> Option<Vec<Warning>> {
     app.read_barrier().await.ok()?;
-    let (validator, state) = (app.validator().clone(), app.reader.state().clone());
+    let (validator, state) = (app.validator.clone(), app.reader.state().clone());
     let outcome = run_blocking(move || {
         validator.prepare(&mut command).ok()?;
         state.read(|view| validator.dry_run(view, command)).ok()?.ok()

@@ -4,7 +4,7 @@ use confman_api::rollout::StageView;
 use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
 use confman_core::rollout::{HeldValues, Rollout};
-use confman_core::safeguards::RolloutPlan;
+use confman_core::rollout_settings::RolloutPlan;
 use confman_core::unsettled::History;
 use confman_store::{PageBudget, ReadError, SnapshotView};
 

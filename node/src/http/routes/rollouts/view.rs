@@ -18,7 +18,7 @@ use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::namespace::{ConfigNamespace, effective_workflow, inheritance_chain, iter_lineage};
 use confman_core::request_names::RequestNames;
 use confman_core::rollout::{Attempt, HeldState, Rollout, WithheldChange, direct_write_id, waits_for_ancestor};
-use confman_core::safeguards::{RolloutPlan, RolloutScope};
+use confman_core::rollout_settings::{RolloutPlan, RolloutScope};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{History, Unsettled};
 use confman_store::{ReadError, SnapshotView};
@@ -65,7 +65,7 @@ pub(super) fn load(
 
     // The scope says whose stages the ledger runs: those of HTTP readers, of projections, both or none. The plan has
     // those stages.
-    let plan = owner.settings.safeguards().into_plan(rollout.scope);
+    let plan = owner.settings.rollout_settings().into_plan(rollout.scope);
     let is_watch = rollout.scope == RolloutScope::Watch;
     // A descendant's readers may belong to a nearer rollout.
     records.retain(|record| belongs_to(state.namespaces(), record, path));
@@ -172,7 +172,7 @@ fn unstaged(owner: &ConfigNamespace, scope: RolloutScope, plan: &RolloutPlan) ->
     if !scope.has_readers() {
         names.push("HTTP readers".to_owned());
     }
-    if owner.is_projected() && !plan.has_restart_stage() && owner.settings.safeguards().rollouts.is_empty() {
+    if owner.is_projected() && !plan.has_restart_stage() && owner.settings.rollout_settings().rollouts.is_empty() {
         names.push(ALL_CONFIG_MAPS.to_owned());
     }
     names
@@ -321,7 +321,7 @@ fn change_view(
         request_id: change.request_id.clone(),
         is_activation: change.is_activation(),
         is_urgent: change.is_urgent,
-        standby: request.as_ref().and_then(|request| request.terms.standby),
+        standby: request.as_ref().and_then(|request| request.options.standby),
         deployed_to: change.deployed_to.clone(),
         request_name: request.and_then(|it| it.object).map(|it| it.name),
         keys: change.keys().take(RolloutChangeView::MAX_KEYS).cloned().collect(),
@@ -343,7 +343,7 @@ fn automatic_undo(
     let target = if let Some(id) = &change.request_id {
         let request = state
             .request(id)?
-            .filter(|request| request.terms.auto_undo && request.undone.is_none() && request.activates().is_none());
+            .filter(|request| request.options.auto_undo && request.undone.is_none() && request.activates().is_none());
         request.map(|it| (it.id, it.digest))
     } else {
         // The entry must stand for a single write, not be a deploy without a canary, and still have a key that no

@@ -55,7 +55,7 @@ impl StreamRecipient {
         let (caller, credential) = match &ctx.caller {
             Caller::Known(caller, credential) => (caller, Some(credential.clone())),
             Caller::Anonymous(caller) => (caller, None),
-            Caller::Anyone | Caller::Courier => return Err(missing_credential()),
+            Caller::Anyone | Caller::Operator => return Err(missing_credential()),
         };
         Ok(Self::Client(ClientSession {
             authenticator: Arc::clone(&app.authenticator),

@@ -444,7 +444,7 @@ impl Repository<'_> {
         if let (Some(before), Some(after)) = (before, after) {
             parts.retain(|part| match part {
                 Some(key) => before.values.get(key) != after.values.get(key),
-                None => before.terms != after.terms,
+                None => before.options != after.options,
             });
         }
         Ok(parts)

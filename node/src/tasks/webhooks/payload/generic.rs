@@ -2,9 +2,9 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{EventDetails, RolloutEnd, approvers};
+use super::{EventDetails, approvers};
 
-pub(super) fn render_body(details: &EventDetails, ending: Option<RolloutEnd>) -> Value {
+pub(super) fn render_body(details: &EventDetails) -> Value {
     let EventDetails {
         event,
         event_id,
@@ -23,6 +23,7 @@ pub(super) fn render_body(details: &EventDetails, ending: Option<RolloutEnd>) ->
         reason: _,
         changes,
         pull_requests,
+        ending,
     } = details;
 
     let pulls = pull_requests.iter().map(|pull| {

@@ -35,7 +35,7 @@ pub(super) fn check(golden: &mut Golden) {
     golden.check("ledger", &namespace_with_ledger());
     let mut joined = namespace_with_rollout();
     let rollout = Arc::make_mut(joined.rollout.as_mut().expect("a rollout"));
-    rollout.scope = confman_core::safeguards::RolloutScope::ReadersAndConfigMaps;
+    rollout.scope = confman_core::rollout_settings::RolloutScope::ReadersAndConfigMaps;
     let attempt = rollout.attempt.as_mut().expect("an attempt");
     attempt.awaits_pods = true;
     attempt.stages_entered = 2;

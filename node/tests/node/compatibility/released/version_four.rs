@@ -98,8 +98,8 @@ pub(super) async fn enable_rollout(team: &Team, namespace: &str) {
     let path = format!("/namespaces{namespace}");
     let mut settings = team.ada.get(&path).await.json()["settings"].take();
     let stage = json!({"name": "canary", "readers": ["key:reader"], "soak": "1h"});
-    let safeguards = json!({"rollout": {"stages": [stage], "bake": "1h"}});
-    settings["labels"] = json!({"confman.io/safeguards": safeguards.to_string()});
+    let rollout_settings = json!({"rollout": {"stages": [stage], "bake": "1h"}});
+    settings["labels"] = json!({"confman.io/safeguards": rollout_settings.to_string()});
     let updated = team.ada.put(&path, settings).await;
     if updated.status != 200 {
         team.approve_governance(updated).await;

@@ -62,8 +62,8 @@ async fn create_approved(cluster: &Cluster, team: &Team, namespace: &str, settin
 async fn record_deploys(cluster: &Cluster, team: &Team) {
     let health = json!({"workloads": ["Deployment web"]});
     let stage = json!({"name": "one", "pods": {"number": 1}, "restart": true, "health": health});
-    let safeguards = json!({"rollout": {"stages": [stage]}}).to_string();
-    let labels = json!({DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#, "confman.io/safeguards": safeguards});
+    let rollout_settings = json!({"rollout": {"stages": [stage]}}).to_string();
+    let labels = json!({DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#, "confman.io/safeguards": rollout_settings});
     let governance = json!({"workflow": reviewed(), "roles": {"viewer": ["user:system:confman-courier"]}});
     create_approved(
         cluster,

@@ -5,7 +5,7 @@ use confman_api::rollout::RolloutStep;
 use serde_json::{Value, json};
 
 use super::{Staged, assert_refused, fail, roles, set_stages};
-use crate::delivery::temporary::{activate, with_terms};
+use crate::delivery::temporary::{activate, with_options};
 use crate::inheritance::tree::{Tree, assert_rejected, frozen, reviewed};
 
 fn promote() -> Value {
@@ -141,7 +141,7 @@ async fn widening_or_removing_rollout_needs_approval() {
 }
 
 async fn approve_switch(staged: &Staged) -> Value {
-    let body = with_terms(json!({"payments": false}), json!({"standby": "payments-off"}));
+    let body = with_options(json!({"payments": false}), json!({"standby": "payments-off"}));
     staged.tree.submit_and_approve(&staged.path, body).await
 }
 
@@ -200,7 +200,7 @@ async fn failed_change_beneath_temporary_one_is_listed_as_covered() {
     staged.start(json!({"colour": "red"})).await;
     staged.step(fail()).await;
     let failed = staged.state().await.view.changes;
-    let fix = with_terms(
+    let fix = with_options(
         json!({"colour": "green"}),
         json!({"expiresAfter": "1h", "urgent": true}),
     );

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Staged, canary_stage, fail, roles, set_stages};
 use crate::approval::attention::attention;
-use crate::delivery::temporary::{activate, wait_for, with_terms};
+use crate::delivery::temporary::{activate, wait_for, with_options};
 use crate::inheritance::tree::{Tree, changes, field_values, frozen, request_path, reviewed, users};
 
 async fn get(tree: &Tree, name: &str, path: &str) -> Value {
@@ -159,7 +159,7 @@ async fn end_of_override_is_delivered_only_with_the_inherited_value() {
             tree.undo(&request).await.assert_status(200);
             request
         } else {
-            let body = with_terms(green, json!({"expiresAfter": "1s"}));
+            let body = with_options(green, json!({"expiresAfter": "1s"}));
             tree.publish_body(&tree.child, body).await
         };
         wait_for(tree, &request, "/undone").await;
@@ -207,7 +207,7 @@ async fn viewer_of_child_learns_only_state_of_parents_rollout() {
 async fn standby_change_names_overriding_child_and_is_listed_while_active() {
     let tree = Tree::new(reviewed(1), json!({})).await;
     tree.publish(&tree.child, json!({"payments": true})).await;
-    let body = with_terms(
+    let body = with_options(
         json!({"payments": false, "banner": true}),
         json!({"standby": "payments-off", "expiresAfter": "2h"}),
     );
@@ -289,7 +289,7 @@ async fn idle_blocked_rollout_shows_in_now_and_in_its_changes() {
 async fn activation_in_blocked_rollout_is_not_delivered() {
     let staged = Staged::new(reviewed(1)).await;
     let tree = &staged.tree;
-    let body = with_terms(
+    let body = with_options(
         json!({"colour": "red"}),
         json!({"standby": "alarm", "expiresAfter": "2h"}),
     );

@@ -8,7 +8,7 @@ use confman_core::proposal::{DeclareNamespace, ReleaseNamespace};
 use serde_json::{Value, json};
 
 use super::{Staged, assert_refused, canary_stage, fail, parse, roles};
-use crate::delivery::temporary::{activate, with_terms};
+use crate::delivery::temporary::{activate, with_options};
 use crate::inheritance::tree::{Tree, merged};
 
 fn config_maps() -> Value {
@@ -21,8 +21,8 @@ fn both_kinds() -> Value {
     merged(config_maps(), json!({"rollout": {"stages": canary_stage()}}))
 }
 
-/// Creates a parent in which `colour` is blue, and returns the settings of a projected child with these `safeguards`.
-async fn prepare(safeguards: Value) -> (Staged, Value) {
+/// Creates a parent in which `colour` is blue, and returns the settings of a projected child with these `rollout_settings`.
+async fn prepare(rollout_settings: Value) -> (Staged, Value) {
     let mut governance = roles();
     governance["roles"]["admin"] = json!(["user:root", "user:corp/amy", "user:corp/abe"]);
     let tree = Tree::parent(governance.clone()).await;
@@ -31,7 +31,7 @@ async fn prepare(safeguards: Value) -> (Staged, Value) {
     tree.publish(&tree.parent, json!({"colour": "blue"})).await;
     let settings = json!({
         "governance": {"roles": {"viewer": ["user:system:confman-courier"]}},
-        "labels": {"confman.io/safeguards": safeguards.to_string(), "confman.io/effective-projections": "keys"},
+        "labels": {"confman.io/safeguards": rollout_settings.to_string(), "confman.io/effective-projections": "keys"},
     });
     let path = tree.child.clone();
     let operator = tree.cluster().operator_client(0);
@@ -54,8 +54,8 @@ async fn declare(staged: &Staged, settings: Value) -> DeclareNamespace {
     command
 }
 
-async fn declared(safeguards: Value) -> Staged {
-    let (staged, settings) = prepare(safeguards).await;
+async fn declared(rollout_settings: Value) -> Staged {
+    let (staged, settings) = prepare(rollout_settings).await;
     Box::pin(declare(&staged, settings)).await;
     staged
 }
@@ -128,8 +128,8 @@ async fn ledger_of_config_maps_leaves_http_readers_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn operator_counts_only_applications_as_readers() {
-    for safeguards in [config_maps(), both_kinds()] {
-        let staged = declared(safeguards).await;
+    for rollout_settings in [config_maps(), both_kinds()] {
+        let staged = declared(rollout_settings).await;
         let path = format!("/effective{}", staged.path);
         staged.tree.user("pat").get(&path).await.assert_status(200);
         staged
@@ -147,7 +147,7 @@ async fn operator_counts_only_applications_as_readers() {
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_activation_stays_in_the_stage_that_it_reached() {
     let staged = declared(config_maps()).await;
-    let body = with_terms(json!({"colour": "red"}), json!({"standby": "switch"}));
+    let body = with_options(json!({"colour": "red"}), json!({"standby": "switch"}));
     let standby = staged.tree.submit_and_approve(&staged.path, body).await;
     activate(&staged.tree, "pat", &standby, json!({}))
         .await

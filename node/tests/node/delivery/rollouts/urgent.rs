@@ -5,10 +5,10 @@ use confman_launcher::timer::ahead_of_timer;
 use serde_json::{Value, json};
 
 use super::{Staged, fail};
-use crate::delivery::temporary::{wait_for, with_terms};
+use crate::delivery::temporary::{wait_for, with_options};
 
 async fn publish_urgently(staged: &Staged) {
-    let body = with_terms(json!({"level": "debug"}), json!({"urgent": true}));
+    let body = with_options(json!({"level": "debug"}), json!({"urgent": true}));
     staged.tree.publish_body(&staged.path, body).await;
 }
 
@@ -44,7 +44,7 @@ async fn baking_change_stays_while_urgent_one_passes_or_fails() {
 async fn temporary_value_ends_for_readers_although_its_replacement_is_held() {
     let (staged, temporary) = ahead_of_timer(5, async |timer| {
         let staged = Staged::new(json!({})).await;
-        let body = with_terms(json!({"colour": "red"}), json!({"expiresAfter": timer.start()}));
+        let body = with_options(json!({"colour": "red"}), json!({"expiresAfter": timer.start()}));
         let temporary = staged.tree.publish_body(&staged.path, body).await;
         staged.step(RolloutStep::Start).await;
         staged.finish().await;

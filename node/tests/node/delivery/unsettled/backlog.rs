@@ -4,7 +4,7 @@ use confman_core::backlog::MAX_QUEUED_CHANGES;
 use serde_json::{Value, json};
 
 use super::site::{PARENT, PROD, Site, items, temporary, way_back};
-use crate::delivery::temporary::with_terms;
+use crate::delivery::temporary::with_options;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn now_rehearses_only_the_newest_of_a_backlog_and_spares_other_namespaces() {
@@ -51,13 +51,13 @@ async fn rollout_rehearses_only_its_first_changes() {
 async fn full_queue_offers_a_revert_that_is_accepted() {
     let site = Site::new(json!({}), json!({})).await;
     let delivered = site
-        .publish_body(PARENT, with_terms(json!({"pool": 1}), json!({})))
+        .publish_body(PARENT, with_options(json!({"pool": 1}), json!({})))
         .await;
     site.add_rollout(PARENT).await;
     // Neighbours of different urgency do not merge.
     for (number, is_urgent) in (0..MAX_QUEUED_CHANGES).zip([false, true].into_iter().cycle()) {
         let key = format!("k{number}");
-        site.publish_body(PARENT, with_terms(json!({key: 1}), json!({"urgent": is_urgent})))
+        site.publish_body(PARENT, with_options(json!({key: 1}), json!({"urgent": is_urgent})))
             .await;
     }
 

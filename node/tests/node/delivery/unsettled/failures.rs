@@ -5,7 +5,7 @@ use confman_launcher::timer::ahead_of_timer;
 use serde_json::json;
 
 use super::site::{PARENT, PROD, Site, assert_warns, refused_for, temporary, urgent};
-use crate::delivery::temporary::{wait_for, with_terms};
+use crate::delivery::temporary::{wait_for, with_options};
 use crate::inheritance::tree::{changes, schema, warnings};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -13,7 +13,7 @@ async fn expiry_above_aborted_value_returns_to_last_good_one() {
     let (site, bad, fix) = ahead_of_timer(6, async |timer| {
         let site = Site::staged(json!({"mode": "good"}), json!({})).await;
         let bad = site.publish_and_abort(PARENT, json!({"mode": "bad"})).await;
-        let body = with_terms(json!({"mode": "fix"}), json!({"expiresAfter": timer.start()}));
+        let body = with_options(json!({"mode": "fix"}), json!({"expiresAfter": timer.start()}));
         let fix = site.publish_and_deliver(PARENT, body).await;
         (site, bad, fix)
     })
@@ -122,9 +122,9 @@ async fn end_of_fix_does_not_deliver_edit_that_carries_aborted_line() {
         }
         let carrying = site.publish(PARENT, values).await;
         site.decide(PARENT, "abort", &bad).await;
-        let terms = json!({"expiresAfter": "1h", "urgent": is_urgent});
+        let options = json!({"expiresAfter": "1h", "urgent": is_urgent});
         let fix = site
-            .publish_body(PARENT, with_terms(json!({"app.conf": file("fix", 1)}), terms))
+            .publish_body(PARENT, with_options(json!({"app.conf": file("fix", 1)}), options))
             .await;
         site.deliver_all(PARENT).await;
         if is_urgent {

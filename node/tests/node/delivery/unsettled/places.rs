@@ -88,18 +88,14 @@ async fn promoted(from: &Site, request: &Value, to: &Site) -> Value {
     values
 }
 
-/// Reverts `request`, and returns the file that is then served, or `None` for a conflict in it. If the file still has the
-/// line `left`, author and reviewer must have been told.
-async fn revert_file(site: &Site, request: &Value, key: &str, left: &str) -> Option<String> {
+/// Reverts `request`, and returns the file that is then served. If it still has the line `left`, author and reviewer must
+/// have been told.
+async fn revert_file(site: &Site, request: &Value, key: &str, left: &str) -> String {
     let response = site
         .tree
         .submit(&site.paths[PARENT], json!({"reverts": request["id"]}))
         .await;
     let submitted = response.json();
-    if response.status == 409 {
-        assert_eq!(field_values(&submitted["conflicts"], "key"), [key], "{submitted}");
-        return None;
-    }
     response.assert_status(201);
     let shown = site.on_screen(&submitted).await;
     site.approve(shown.clone()).await.expect("the revert is published");
@@ -112,7 +108,7 @@ async fn revert_file(site: &Site, request: &Value, key: &str, left: &str) -> Opt
             );
         }
     }
-    Some(file)
+    file
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -188,10 +184,9 @@ async fn revert_of_two_keys_does_not_forget_removed_line() {
     ] {
         let (good, bad) = (merged(good, json!({"workers": 4})), merged(bad, json!({"workers": 8})));
         let (site, request) = publish_in_turn(good, bad, later).await;
-        if let Some(file) = revert_file(&site, &request, key, left).await {
-            assert!(file.contains(removed), "{file}");
-            assert_eq!(site.served("workers").await, [4, 4]);
-        }
+        let file = revert_file(&site, &request, key, left).await;
+        assert!(file.contains(removed), "{file}");
+        assert_eq!(site.served("workers").await, [4, 4]);
     }
 }
 
@@ -203,9 +198,8 @@ async fn revert_names_the_edited_value_that_it_leaves() {
         properties("db.pool=3", "log.level=debug"),
     )
     .await;
-    if let Some(file) = revert_file(&site, &request, PROPERTIES, "db.pool=3").await {
-        assert_eq!(properties("db.pool=3", "log.level=info")[PROPERTIES], file);
-    }
+    let file = revert_file(&site, &request, PROPERTIES, "db.pool=3").await;
+    assert_eq!(properties("db.pool=3", "log.level=info")[PROPERTIES], file);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -217,10 +211,8 @@ async fn revert_finds_line_that_has_moved() {
         properties("db.pool=50", "log.level=info\ndb.schema=recreate"),
     )
     .await;
-    match site.try_publish(PARENT, json!({"reverts": request["id"]})).await {
-        Ok(_) => assert_serves(&site, &good).await,
-        Err(refusal) => assert!(refusal["detail"].to_string().contains(PROPERTIES), "{refusal}"),
-    }
+    site.publish_body(PARENT, json!({"reverts": request["id"]})).await;
+    assert_serves(&site, &good).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 use crate::access::identity::{TokenIssuer, bootstrap_with_admins};
 use crate::compatibility::released::released_node;
 use crate::delivery::rollouts::{parse, roles};
-use crate::delivery::temporary::{activate, with_terms};
+use crate::delivery::temporary::{activate, with_options};
 use crate::harness::bodies::request_path;
 use crate::harness::cluster::{Cluster, Settings};
 use crate::harness::http::{ApiClient, HttpResponse};
@@ -109,8 +109,8 @@ impl Site {
         let mut settings = json!({"governance": current["settings"]["governance"]});
         if is_on {
             let stage = json!({"name": "canary", "readers": ["key:reader"], "soak": "0s"});
-            let safeguards = json!({"rollout": {"stages": [stage], "bake": "0s"}});
-            settings["labels"] = json!({"confman.io/safeguards": safeguards.to_string()});
+            let rollout_settings = json!({"rollout": {"stages": [stage], "bake": "0s"}});
+            settings["labels"] = json!({"confman.io/safeguards": rollout_settings.to_string()});
         }
         self.put_settings(level, settings).await
     }
@@ -182,7 +182,7 @@ impl Site {
     }
 
     pub(super) async fn standby(&self, level: usize, values: Value) -> Value {
-        let body = with_terms(values, json!({"standby": "switch"}));
+        let body = with_options(values, json!({"standby": "switch"}));
         self.try_publish(level, body)
             .await
             .expect("the standby change is approved")
@@ -399,7 +399,7 @@ pub(super) fn items(list: &Value) -> &[Value] {
 }
 
 pub(super) fn temporary(values: Value) -> Value {
-    with_terms(values, json!({"expiresAfter": "1h"}))
+    with_options(values, json!({"expiresAfter": "1h"}))
 }
 
 pub(super) fn urgent(values: Value) -> Value {

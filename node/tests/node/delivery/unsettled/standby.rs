@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::site::{PARENT, PROD, Site, assert_warns, items, temporary};
-use crate::delivery::temporary::{activate, with_terms};
+use crate::delivery::temporary::{activate, with_options};
 use crate::inheritance::tree::{Tree, changes, warnings};
 
 async fn with_switch() -> (Site, Value) {
@@ -72,7 +72,7 @@ async fn request_that_disarms_or_overrides_a_switch_warns() {
 #[tokio::test(flavor = "multi_thread")]
 async fn override_in_another_spelling_warns_and_is_unreached() {
     let tree = Tree::new(json!({}), json!({})).await;
-    let body = with_terms(json!({"pay-on": false}), json!({"standby": "off"}));
+    let body = with_options(json!({"pay-on": false}), json!({"standby": "off"}));
     let standby = tree.submit_and_approve(&tree.parent, body).await;
     assert_warns(
         &tree.write(&tree.child, "payOn", json!(true)).await.json(),
@@ -112,7 +112,7 @@ async fn removing_the_approvers_role_warns_and_is_reported() {
 #[tokio::test(flavor = "multi_thread")]
 async fn only_standby_change_with_under_two_weeks_left_is_listed() {
     let (site, _) = with_switch().await;
-    let body = with_terms(json!({"pool": 0}), json!({"standby": "drain", "availableFor": "13d"}));
+    let body = with_options(json!({"pool": 0}), json!({"standby": "drain", "availableFor": "13d"}));
     let lapsing = site.try_publish(PARENT, body).await.expect("it is approved");
     let listed = listed_now(&site, "temporary").await;
     assert_eq!(listed.len(), 1, "{listed:?}");

@@ -53,13 +53,13 @@ pub(super) struct Submission {
     pub(super) edits: Vec<(Key, Edit)>,
     pub(super) undo_window: Option<Seconds>,
     pub(super) publish_at: Option<Seconds>,
-    pub(super) terms: Terms,
+    pub(super) options: Options,
     pub(super) basis: Basis,
 }
 
-/// The terms that need cluster version 4.
+/// The options that need cluster version 4.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Terms {
+pub(super) struct Options {
     pub(super) is_urgent: bool,
     /// For a standby change, the longest activation.
     pub(super) expires_after: Option<Seconds>,

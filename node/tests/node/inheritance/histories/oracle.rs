@@ -11,7 +11,7 @@ use confman_core::state::Change;
 pub(super) use self::schemas::check_proposal;
 use self::schemas::{check_schemas, check_stored_secrets};
 use self::standing::StandingChange;
-use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Person, Submission, Terms};
+use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Options, Person, Submission};
 use super::model::{EffectiveValue, KEYS, Key, PATHS, Path, Seconds, State, is_within};
 
 pub(super) type Counts = BTreeMap<String, u32>;
@@ -44,21 +44,21 @@ pub(super) struct TrackedRequest {
 }
 
 impl TrackedRequest {
-    pub(super) fn terms(&self) -> Terms {
+    pub(super) fn options(&self) -> Options {
         if let RequestContent::Values(submission, _) = &self.subject {
-            submission.terms
+            submission.options
         } else {
-            Terms::default()
+            Options::default()
         }
     }
 
     fn expires_at(&self) -> Option<Seconds> {
-        Some(self.published.as_ref()?.at + self.terms().expires_after?)
+        Some(self.published.as_ref()?.at + self.options().expires_after?)
     }
 
     fn passes_freezes(&self, step: &Step<'_>, view: Path) -> bool {
         let people = self.approvers.iter().copied().chain([self.requester]).collect();
-        self.terms().is_urgent && step.before.could_lift_freezes(&people, view, step.now)
+        self.options().is_urgent && step.before.could_lift_freezes(&people, view, step.now)
     }
 }
 
@@ -278,7 +278,7 @@ impl Oracle {
                 edits: vec![(key, Edit::ToVersion(*version))],
                 undo_window: None,
                 publish_at: None,
-                terms: Terms::default(),
+                options: Options::default(),
                 basis: Basis::None,
             })),
             Action::SetFinal(path, key, is_final) => Some((path, DEFAULT_ACTOR, RequestContent::Final(key, *is_final))),
@@ -407,7 +407,7 @@ fn check_difference(
         }
         Authority::Request(request) => {
             ensure!(request.published.is_none(), "the request was published before");
-            ensure!(!request.terms().is_standby, "nobody activated the standby change");
+            ensure!(!request.options().is_standby, "nobody activated the standby change");
             let needed = if is_own || needs_review {
                 policy.min_approvers
             } else {

@@ -248,9 +248,9 @@ impl Replica {
         spec["terms"] = json!({
             "undoWindow": submission.undo_window.map(|window| format!("{window}s")),
             "publishAt": submission.publish_at.map(timestamp),
-            "urgent": submission.terms.is_urgent,
-            "expiresAfter": submission.terms.expires_after.map(|period| format!("{period}s")),
-            "standby": submission.terms.is_standby.then(|| format!("switch-{}", self.index)),
+            "urgent": submission.options.is_urgent,
+            "expiresAfter": submission.options.expires_after.map(|period| format!("{period}s")),
+            "standby": submission.options.is_standby.then(|| format!("switch-{}", self.index)),
         });
         if let Basis::Restore(_, revision) = submission.basis {
             spec["expectedRevision"] = json!(revision);

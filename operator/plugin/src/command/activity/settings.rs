@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_api::diff::SettingsDiffView;
-use confman_api::safeguards::SAFEGUARDS_LABEL;
+use confman_api::rollout_settings::SAFEGUARDS_LABEL;
 use serde_json::Value;
 
 use crate::text::comma_separated;

@@ -4,7 +4,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::temporary::ActivationBody;
 use confman_crds::PublishRequest;
-use confman_translate::terms;
+use confman_translate::publishing;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
@@ -57,7 +57,7 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
 
 fn check_undo_window(object: &PublishRequest) -> Result<(), Failure> {
     let status = object.status.clone().unwrap_or_default();
-    terms::check_undoable(&status, crate::change::terms::now())
+    publishing::check_undoable(&status, crate::change::publishing::now())
         .map_err(|why| FailureKind::Rejected.with_message(format!("cannot undo {}: {why}", object.name_any())))
 }
 

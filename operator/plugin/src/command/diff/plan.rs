@@ -26,7 +26,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::deploy;
-use crate::change::terms::TermOptions;
+use crate::change::publishing::PublishingFlags;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
@@ -175,13 +175,13 @@ async fn request_for_manifest(
         return Ok(Err("metadata.name is missing".to_owned()));
     }
 
-    let now = crate::change::terms::now();
+    let now = crate::change::publishing::now();
     let to_request_spec = |spec: &PublishRequestSpec| translate::request_spec(spec).map_err(|error| error.to_string());
     if planned.kind == "PublishRequest" {
         let stored = connection.find::<PublishRequest>(&planned.name).await?;
         let spec = parse_strict::<PublishRequest>(object).and_then(|request| to_request_spec(&request.spec));
         return Ok(spec.and_then(|spec| match stored {
-            None => match translate::terms::check_schedule(spec.terms, now) {
+            None => match translate::publishing::check_schedule(spec.options, now) {
                 Ok(()) => Ok(Some(spec)),
                 Err(error) => Err(error.to_string()),
             },
@@ -300,7 +300,7 @@ async fn dry_run_on_nodes(
 ) -> Result<Option<PublishRequestView>, ClientError> {
     let mut changes: Vec<_> = spec.changes().collect();
     let is_deletion = |change: &KeyChange| change.operation == Operation::Delete;
-    if !TermOptions::from(spec.terms).is_for_later() && changes.iter().any(is_deletion) {
+    if !PublishingFlags::from(spec.options).is_for_later() && changes.iter().any(is_deletion) {
         let live =
             collect_pages(async |paging| nodes.client.list_keys(&path, &KeyFilter::default(), &paging).await).await?;
         let live: BTreeSet<_> = live.into_iter().map(|item| item.key).collect();
@@ -316,7 +316,7 @@ async fn dry_run_on_nodes(
     let body = ChangeSetBody {
         changes: Some(changes.into_iter().map(to_change_body).collect()),
         expected_revision: spec.expected_revision,
-        ..ChangeSetBody::new(path).with_terms(spec.terms)
+        ..ChangeSetBody::new(path).with_options(spec.options)
     };
     nodes.client.plan_change_set(&body).await.map(Some)
 }
@@ -353,13 +353,13 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
         return;
     }
 
-    let terms = translate::terms::describe(request.terms());
+    let options = translate::publishing::describe(request.options());
     planned
         .notes
-        .extend(terms.map(|terms| format!("Publishing options: {terms}.")));
+        .extend(options.map(|options| format!("Publishing options: {options}.")));
     let review = request.review.as_ref();
     let waiting = review.and_then(|review| review.waiting.as_ref());
-    let frozen = waiting.filter(|waiting| waiting.reason == translate::terms::FROZEN);
+    let frozen = waiting.filter(|waiting| waiting.reason == translate::publishing::FROZEN);
     planned
         .notes
         .extend(frozen.map(|waiting| format!("Waiting: {}", code_span(&waiting.message))));
@@ -392,7 +392,7 @@ fn has_only_permanent_values(request: &PublishRequestView, spec: &RequestSpec) -
     let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
     let codes = [Warning::REPLACES_TEMPORARY, Warning::REPLACES_ACTIVATION];
     spec.is_change_set()
-        && !TermOptions::from(spec.terms).is_for_later()
+        && !PublishingFlags::from(spec.options).is_for_later()
         && diff.is_some_and(|diff| diff.entries.is_empty())
         && request
             .warnings

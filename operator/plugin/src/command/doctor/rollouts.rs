@@ -20,7 +20,7 @@ pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
     };
     let mut findings = Vec::new();
     for namespace in &namespaces {
-        if !namespace.settings.safeguards().is_empty() {
+        if !namespace.settings.rollout_settings().is_empty() {
             findings.extend(check_rollout(nodes, &namespace.path).await);
         }
     }

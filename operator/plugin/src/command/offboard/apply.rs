@@ -82,9 +82,9 @@ fn next_step(team: &Team, state: &State, user: &KubernetesUser) -> Step {
     }
 }
 
-/// Returns `None` once the nodes have applied a spec without safeguards.
+/// Returns `None` once the nodes have applied a spec without rollout settings.
 fn governance_step(team: &Team, object: &ConfigNamespace, user: &KubernetesUser) -> Option<Step> {
-    if let Some(patch) = plan::remove_safeguards(object) {
+    if let Some(patch) = plan::remove_rollout_settings(object) {
         return Some(Step::Submit(Write::Patch(patch)));
     }
     let observed = object.status.as_ref().and_then(|status| status.observed_generation);

@@ -1,6 +1,6 @@
 //! Computes the changes that an offboarding still has to make. It does no I/O.
 //!
-//! The functions follow the steps in the header of `offboard.rs`: `remove_safeguards`, then `revoke_roles` and
+//! The functions follow the steps in the header of `offboard.rs`: `remove_rollout_settings`, then `revoke_roles` and
 //! `stop_deploys`, then `delete_objects`, and last `cleanup`. Each returns `None` or nothing once its step is done. A
 //! *neighbour* is another `ConfigNamespace` in the same Kubernetes namespace, which still needs what the two share.
 
@@ -76,7 +76,7 @@ pub(super) fn has_traces(team: &Team, state: &State) -> bool {
 }
 
 /// Returns the patch that removes rollouts, the watch and automatic undo, and keeps every `ConfigMap` projected.
-pub(super) fn remove_safeguards(object: &ConfigNamespace) -> Option<JsonPatch> {
+pub(super) fn remove_rollout_settings(object: &ConfigNamespace) -> Option<JsonPatch> {
     let spec = &object.spec;
     let mut operations = Vec::new();
     for (path, is_set) in [

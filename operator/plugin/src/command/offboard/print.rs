@@ -55,7 +55,7 @@ pub(super) fn preview(connection: &Connection, team: &Team, state: &State) -> Re
 fn steps(team: &Team, state: &State) -> Vec<String> {
     let mut steps = Vec::new();
     if let Some(object) = state.governing_object(team) {
-        if plan::remove_safeguards(object).is_some() || object.governance_state().pending.is_some() {
+        if plan::remove_rollout_settings(object).is_some() || object.governance_state().pending.is_some() {
             let condition = if is_review_off(&state.cluster) {
                 ""
             } else {

@@ -52,7 +52,7 @@ fn first_edit_keeps_projections_and_roles_and_second_keeps_readers() {
     let object = config_namespace(json!({"path": "/shop", "rollout": {"stages": [{"name": "canary"}]},
         "workflow": {"autoUndo": true, "minApprovers": 2}, "projections": [{"configMapName": "env", "format": "keys"}],
         "roles": {"viewer": ["group:apps"], "editor": ["group:devs", "key:ci"]}}));
-    let first = plan::remove_safeguards(&object).expect("a patch");
+    let first = plan::remove_rollout_settings(&object).expect("a patch");
     assert_eq!(
         first.operations,
         [remove("/spec/rollout"), remove("/spec/workflow/autoUndo")]

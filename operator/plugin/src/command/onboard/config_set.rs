@@ -206,7 +206,7 @@ pub(super) fn finish(
             )
         }));
     }
-    // Terms that the manifest lacks would keep its pull requests from counting as approvals.
+    // Options that the manifest lacks would keep its pull requests from counting as approvals.
     JsonPatch::new(set, operations).filter(|_| !has_manifest)
 }
 

@@ -133,7 +133,7 @@ fn step_from_status(input: &Input, state: &State, plan: &Plan) -> Step {
         };
     }
 
-    // Until the status shows the edit as published, it says nothing of its rollout, and new terms would replace it.
+    // Until the status shows the edit as published, it says nothing of its rollout, and new options would replace it.
     let needs_status = !plan.sources.is_empty() || plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
     let set = current_set(input, state).map(|(set, _)| set);
     if plan.awaits_values() || (needs_status && set.and_then(unpublished_author).is_some()) {

@@ -338,14 +338,14 @@ fn switch_renames_every_reference_and_keeps_the_files_of_a_volume() {
 
 #[test]
 fn switch_gives_the_config_set_automatic_undo_before_version_4() {
-    let terms = |objects: &mut Objects| {
+    let options = |objects: &mut Objects| {
         let spec = &objects.get("ConfigSet", "shop")["spec"];
         json!([spec["undoWindow"], spec["autoUndo"], spec["reason"]])
     };
     let moving = json!([null, null, "Move Deployment web from its ConfigMaps"]);
-    assert_eq!(terms(&mut Objects::after_setup()), moving);
+    assert_eq!(options(&mut Objects::after_setup()), moving);
     let mut objects = Objects::after_switch();
-    assert_eq!(terms(&mut objects), json!(["1h", true, null]));
+    assert_eq!(options(&mut objects), json!(["1h", true, null]));
     objects.get("ConfigSet", "shop")["spec"] = json!({"namespaceRef": {"name": "shop"}, "values": {"LEVEL": "info"}});
     assert_eq!(objects.plan(ARGS).switch, [], "the team may turn it off");
 
@@ -354,7 +354,7 @@ fn switch_gives_the_config_set_automatic_undo_before_version_4() {
     let plan = objects.try_plan(&input).expect("a plan");
     assert!(plan.notes.iter().any(|note| note.contains("maxUndoWindow")));
     objects.write(plan.switch.into_iter().map(Write::Patch));
-    assert_eq!(terms(&mut objects), json!([null, null, null]));
+    assert_eq!(options(&mut objects), json!([null, null, null]));
 
     let mut objects = Objects::after_setup();
     objects.project();
@@ -362,7 +362,7 @@ fn switch_gives_the_config_set_automatic_undo_before_version_4() {
     let plan = objects.plan(ARGS);
     assert_eq!(plan.manifests.last().expect("the ConfigSet")["spec"]["autoUndo"], true);
     objects.write(plan.switch.into_iter().map(Write::Patch));
-    assert_eq!(terms(&mut objects), moving, "only Git changes it");
+    assert_eq!(options(&mut objects), moving, "only Git changes it");
 }
 
 #[test]

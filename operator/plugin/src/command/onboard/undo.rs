@@ -6,7 +6,7 @@
 use super::config_namespace::Undo;
 use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_api::ids::Period;
-use confman_api::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK};
+use confman_api::rollout_settings::{DEFAULT_BAKE, DEFAULT_SOAK};
 use confman_crds::ConfigNamespace;
 
 use super::canary::Canary;

@@ -109,7 +109,7 @@ fn select_deployed(
 ) -> Result<Option<ConfigMap>, Failure> {
     let found = found.filter(|map| map.metadata.deletion_timestamp.is_none());
     if !is_listed_as_adopted(object, name) {
-        return Ok(found.filter(|map| Standing::of(object, map).adoption != Adoption::None));
+        return Ok(found.filter(|map| Standing::of_metadata(object, &map.metadata).adoption != Adoption::None));
     }
     found.map(Some).ok_or_else(|| {
         FailureKind::NotFound.with_message(format!(

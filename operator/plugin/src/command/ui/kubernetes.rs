@@ -137,7 +137,7 @@ pub(in crate::command) fn build_object(
         "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision, "amends": body.amends,
         "reverts": planned_revert(plan)});
     let request_args = RequestArgs {
-        terms: body.terms().into(),
+        publishing: body.options().into(),
         ..RequestArgs::default()
     };
     request_args.build_request(spec).map_err(failure_to_problem)

@@ -151,7 +151,7 @@ impl Conversion<'_> {
         self.record(validate("spec", &spec));
         let path = self.record(translate::namespace_path(&spec));
         let settings = self.record(translate::namespace_settings(&spec))?;
-        let now = crate::change::terms::now();
+        let now = crate::change::publishing::now();
         self.warn("/spec/freeze/until", translate::warnings::expired_freeze(&spec, now));
         self.warn("/spec/workflow", translate::rollout::soak_warning(&spec));
         self.warn(

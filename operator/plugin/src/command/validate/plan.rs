@@ -6,7 +6,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::RequestSpec;
 use confman_api::publish_request::ImpactView;
 use confman_translate::text::escape_unprintable;
-use confman_translate::{changes, terms};
+use confman_translate::{changes, publishing};
 use confman_validate::offline::Report;
 
 use super::manifest::Manifest;
@@ -42,7 +42,7 @@ pub(super) fn for_values(
             .push("It does need a review if whoever applies it lacks the role publisher.".to_owned());
     }
     plan.notes
-        .extend(terms::describe(spec.terms).map(|terms| format!("Publishing options: {terms}.")));
+        .extend(publishing::describe(spec.options).map(|options| format!("Publishing options: {options}.")));
 
     let Some(diff) = report.diff.as_ref().filter(|_| !may_have_secrets) else {
         let keys: Vec<_> = report

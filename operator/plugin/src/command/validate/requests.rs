@@ -48,7 +48,7 @@ pub(super) fn with_changes(spec: &RequestSpec, changes: impl Iterator<Item = Key
     Some(RequestSpec {
         reason: spec.reason.clone(),
         on_behalf_of: spec.on_behalf_of.clone(),
-        terms: spec.terms,
+        options: spec.options,
         ..RequestSpec::from_changes(spec.namespace_ref.clone(), changes)?
     })
 }

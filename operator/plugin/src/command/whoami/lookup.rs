@@ -13,7 +13,7 @@ use confman_api::publish_request::PublishRequestItem;
 use serde::Serialize;
 
 use crate::backend::{Backend, Target, http_api};
-use crate::change::terms::now;
+use crate::change::publishing::now;
 use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};

@@ -28,7 +28,7 @@ pub(crate) async fn execute(
     context: &Context,
     result: &mut ExecutionResult,
 ) -> Result<(), Error> {
-    let client = context.node_clients().get(&observed.cluster).await?;
+    let client = context.node_clients.get(&observed.cluster).await?;
     let names = ClusterNames::for_cluster(&observed.cluster);
     let pods = context.namespaced_api::<Pod>(&names.namespace);
     let claims = context.namespaced_api::<PersistentVolumeClaim>(&names.namespace);

@@ -18,7 +18,7 @@ use crate::runtime::context::Context;
 /// Returns the list for `cluster` as compressed JSON, since a Secret holds only 1 MiB.
 pub(super) async fn encode(cluster: &ConfmanCluster, context: &Context) -> Result<ByteString, Error> {
     let incomplete = || Error::Incomplete("list of declared roles");
-    let objects = context.stores().namespaces.clone();
+    let objects = context.stores.namespaces.clone();
     objects.wait_until_ready().await.map_err(|_| incomplete())?;
     let (objects, names) = (objects.state(), ClusterNames::for_cluster(cluster));
     let governance = translate::cluster_governance(&cluster.spec).map_err(|_| incomplete())?;

@@ -31,7 +31,7 @@ pub(crate) async fn observe(
     for ordinal in 0..count {
         let pod = by_name.get(&names.pod(ordinal)).copied();
         let ip = pod.and_then(|pod| pod.status.as_ref()?.pod_ip.as_ref()?.parse().ok());
-        context.node_clients().pod_ips.record(names.host(ordinal), ip);
+        context.node_clients.pod_ips.record(names.host(ordinal), ip);
         pods.push(pod.map(to_observed_pod));
     }
     Ok(pods)

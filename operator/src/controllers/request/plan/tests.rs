@@ -74,7 +74,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         }),
         value: None,
         key_states: Vec::new(),
-        terms: confman_api::publish_request::PublishingOptions::default(),
+        options: confman_api::publish_request::PublishingOptions::default(),
         is_held: false,
         undone: None,
         spec_digest: Digest::ZERO,

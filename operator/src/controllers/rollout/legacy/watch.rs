@@ -5,7 +5,7 @@
 //! `DEFAULT_SOAK`.
 
 use confman_api::projection::Publication;
-use confman_api::safeguards::DEFAULT_SOAK;
+use confman_api::rollout_settings::DEFAULT_SOAK;
 use confman_crds::{DeliveryState as State, WatchProgress, WorkloadStatus};
 use confman_translate::rollout::WatchSettings;
 use jiff::{SignedDuration, Timestamp};

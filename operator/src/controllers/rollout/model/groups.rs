@@ -1,7 +1,7 @@
 //! Flattens a rollout's plan into groups of workloads, so that the planner treats every kind of rollout alike.
 
 use confman_api::ids::Period;
-use confman_api::safeguards::{HealthRules, PodCount, ReaderStageRules, RolloutPlan};
+use confman_api::rollout_settings::{HealthRules, PodCount, ReaderStageRules, RolloutPlan};
 use confman_crds::{ConfigNamespaceSpec, WorkloadKind, WorkloadRef};
 
 /// The workloads and checks of one stage in the manifest, or of the watch.

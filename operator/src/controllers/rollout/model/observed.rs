@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::projection::{Projection as Files, Publication};
 use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutState};
-use confman_api::safeguards::{DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK, RolloutPlan};
+use confman_api::rollout_settings::{DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK, RolloutPlan};
 use confman_crds::{ConfigNamespace, RolloutStatus, WatchProgress, WorkloadRef};
 use confman_translate::config_map::deploys::{Deploys, Phase};
 use confman_translate::config_map::standing::{Adoption, Standing};

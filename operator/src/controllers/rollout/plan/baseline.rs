@@ -11,7 +11,7 @@
 //! `member.values` is set for a workload that must be restarted instead. `own.failed_at` is when changes were last
 //! taken back from the pods.
 
-use confman_api::safeguards::DEFAULT_HEALTH_DEADLINE;
+use confman_api::rollout_settings::DEFAULT_HEALTH_DEADLINE;
 use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};
 

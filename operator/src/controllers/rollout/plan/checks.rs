@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use confman_api::ids::Period;
-use confman_api::safeguards::{CheckRule, Threshold};
+use confman_api::rollout_settings::{CheckRule, Threshold};
 use confman_crds::{CheckState, CheckStatus};
 use jiff::{SignedDuration, Timestamp};
 

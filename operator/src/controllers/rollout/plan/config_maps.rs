@@ -11,7 +11,7 @@
 
 use std::time::Duration;
 
-use confman_api::safeguards::DEFAULT_SOAK;
+use confman_api::rollout_settings::DEFAULT_SOAK;
 use confman_crds::{DeliveryState, ProjectionProblem, RolloutStatus, StageStatus};
 use confman_translate::config_map::standing::Standing;
 use jiff::Timestamp;

@@ -1,7 +1,7 @@
 //! Decides how long a pod that has a change may take to become ready.
 
 use confman_api::ids::Period;
-use confman_api::safeguards::DEFAULT_HEALTH_DEADLINE;
+use confman_api::rollout_settings::DEFAULT_HEALTH_DEADLINE;
 use confman_crds::WorkloadKind;
 
 use super::members::Member;

@@ -14,7 +14,7 @@ use std::time::Duration;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::publish_request::PublishingOptions;
 use confman_api::rollout::{AttemptView, RolloutResult, RolloutStep};
-use confman_api::safeguards::DEFAULT_SOAK;
+use confman_api::rollout_settings::DEFAULT_SOAK;
 use jiff::SignedDuration;
 
 use super::assessment::assess_member;

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use confman_api::principal::PrincipalKind;
 use confman_api::rollout::{AttemptView, RolloutReaderView, SelectedPod};
-use confman_api::safeguards::CheckRule;
+use confman_api::rollout_settings::CheckRule;
 use confman_crds::ReaderProgress;
 use confman_translate::reader_rollout::PODS_PLACEHOLDER;
 use jiff::{SignedDuration, Timestamp};

@@ -2,7 +2,7 @@
 
 use confman_api::ids::RequestId;
 use confman_api::rollout::RolloutChangeView;
-use confman_api::safeguards::DEFAULT_SOAK;
+use confman_api::rollout_settings::DEFAULT_SOAK;
 use confman_crds::{UntestedChanges, UntestedUndo};
 
 use super::health::{self, SOAK_POLL_INTERVAL, describe_pod};

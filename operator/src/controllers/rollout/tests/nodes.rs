@@ -22,7 +22,7 @@ use confman_core::proposal::{
 };
 use confman_core::publish_request::{Decision, PublishingOptions};
 use confman_core::rollout::{Attempt, Batch, HeldState, Rollout, WithheldChange};
-use confman_core::safeguards::RolloutPlan;
+use confman_core::rollout_settings::RolloutPlan;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_testing::builders::{self, caller, path, request_id};
@@ -134,7 +134,7 @@ impl Nodes {
         let id = format!("pr-{}", self.index + 2);
         let is_activation = how == Publish::Activation;
         let mut spec = builders::spec(if how == Publish::InParent { "teams" } else { "shop" }, key, value);
-        spec.terms = PublishingOptions {
+        spec.options = PublishingOptions {
             undo_window: Some(HOUR),
             auto_undo: how != Publish::WithoutAutoUndo,
             urgent: how == Publish::Urgent,
@@ -161,7 +161,7 @@ impl Nodes {
     /// Undoes a request or ends an activation, as a publisher.
     pub(super) fn undo(&mut self, change: u64) {
         let id = self.published[&change].0.clone();
-        if self.core.request(&id).expect("a request").terms.standby.is_some() {
+        if self.core.request(&id).expect("a request").options.standby.is_some() {
             self.switch(&id, true);
         } else {
             self.review(&id, Decision::Undo);
@@ -355,7 +355,7 @@ impl Nodes {
             return Self::undo_of_deploy(change);
         };
         let request = self.core.request(id.as_str())?;
-        let is_undoable = request.terms.auto_undo && request.undone.is_none() && request.activates().is_none();
+        let is_undoable = request.options.auto_undo && request.undone.is_none() && request.activates().is_none();
         let undo = AutomaticUndo {
             index: change.index,
             id: request.id,

@@ -95,7 +95,7 @@ fn withdraw_open_requests<V: StateView>(context: &Context<'_, V>, journal: &mut 
     for id in context.view.open_requests().map_err(ApplyError::Storage)? {
         let mut request = context.load_request(&id)?;
         // Nobody waits for an approved standby change, so its loss would go unnoticed until an incident.
-        if let Some(name) = request.terms.standby
+        if let Some(name) = request.options.standby
             && request.state == RequestState::Approved
             && context.has(Feature::UnsettledChanges)
         {

@@ -80,7 +80,7 @@ fn redated_request<V: StateView>(context: &Context<'_, V>, stored: &PublishReque
         step.at = step.at.min(context.clock);
     }
     if let Some(standby) = stored.activates()
-        && let Some(longest) = context.load_request(standby)?.terms.expires_after
+        && let Some(longest) = context.load_request(standby)?.options.expires_after
         && let Some(state) = &mut request.temporary
     {
         state.extended_until = state.extended_until.min(Some(longest.end_from(context.clock)));

@@ -89,6 +89,6 @@ fn check_value<V: StateView>(context: &Context<'_, V>, command: &PutDraft, linea
     // A draft may violate the schema, but must still not store a secret in plain text.
     check_verdict_is_current(context, &target, command.verdict.as_ref())?;
     let rules = rules_for_key(command.verdict.as_ref(), &command.key);
-    check_protected(&rules, &command.key, &command.value)?;
+    check_protected(rules, &command.key, &command.value)?;
     Ok(())
 }

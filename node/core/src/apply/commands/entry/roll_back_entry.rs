@@ -110,7 +110,7 @@ fn rollback_spec(command: &RollBackEntry) -> RequestSpec {
         to_version: Some(command.to_version),
         draft: None,
         more: Vec::new(),
-        terms: PublishingOptions::default(),
+        options: PublishingOptions::default(),
         expected_revision: None,
         amends: None,
         reverts: None,

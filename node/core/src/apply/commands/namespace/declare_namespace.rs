@@ -17,7 +17,7 @@ use crate::apply::governance::change::{self, DesiredNamespace};
 use crate::apply::governance::creation::create_namespace;
 use crate::apply::governance::delegation::check_may_declare;
 use crate::apply::governance::request::{builds_on_request, pending_outcome, stamps_name_carried_edits};
-use crate::apply::governance::rules::{self, check_new_safeguards, check_settings};
+use crate::apply::governance::rules::{self, check_new_rollout_settings, check_settings};
 use crate::apply::governance::update::update_namespace;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
@@ -44,7 +44,7 @@ pub(crate) fn apply_as<V: StateView>(
 ) -> ApplyResult<StateUpdate, V> {
     check_claim(command)?;
     check_settings(context, &command.settings)?;
-    check_new_safeguards(context, &command.path, &command.settings)?;
+    check_new_rollout_settings(context, &command.path, &command.settings)?;
     check_may_declare(context, &command.claim, &command.path)?;
     let lineage = context.lineage(&command.path)?;
     let desired = DesiredNamespace {
@@ -141,7 +141,7 @@ fn update_existing<V: StateView>(
         return Ok(StateUpdate::unchanged(change::declared_outcome(current)));
     }
     let [in_force, declared] =
-        [&current.settings, &command.settings].map(|settings| rules::effective_safeguards(context, settings));
+        [&current.settings, &command.settings].map(|settings| rules::effective_rollout_settings(context, settings));
     // The stamp in force may no longer describe the settings: part of a later spec applies before that is approved.
     let is_outdated =
         context.has(Feature::ComposableSettings) && current.settings.governance != command.settings.governance;

@@ -15,8 +15,8 @@ use crate::apply::workflow::activation::publish_activation;
 use crate::apply::workflow::decide::require_approvals;
 use crate::apply::workflow::extension::Extension;
 use crate::apply::workflow::publication::Publisher;
+use crate::apply::workflow::publishing::reject_hold;
 use crate::apply::workflow::teams::check_reading_is_recent;
-use crate::apply::workflow::terms::reject_hold;
 use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
 use crate::stored_text::{self, StoredText};
 
@@ -45,7 +45,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
     )?;
     // An activation can be ended by its own ID, since its standby change may have been replaced or deleted.
     let is_activation = command.is_end && standby.activates().is_some() && context.has(Feature::UnsettledChanges);
-    let name = standby.terms.standby.filter(|_| standby.is_standby() || is_activation);
+    let name = standby
+        .options
+        .standby
+        .filter(|_| standby.is_standby() || is_activation);
     let name = name.ok_or_else(|| invalid_field("standby", format!("request {} is no standby change", standby.id)))?;
     if command.is_end {
         let id = standby.last_activation().or(is_activation.then_some(&standby.id));
@@ -110,7 +113,7 @@ fn check_available(
         let detail = format!("{name} is {}; only an approved one can be activated", standby.state);
         return Err(invalid_field("standby", detail));
     }
-    let longest = standby.terms.expires_after.unwrap_or(Period::ZERO);
+    let longest = standby.options.expires_after.unwrap_or(Period::ZERO);
     let period = Some(requested.unwrap_or(longest)).filter(|it| *it > Period::ZERO && *it <= longest);
     period.ok_or_else(|| invalid_field("for", format!("give 1s to {longest}; you can activate {name} again")))
 }

@@ -39,7 +39,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
     if !context.is_dry_run {
         check_channel(&lineage, &caller, can_channel_manage(&lineage, &caller))?;
     }
-    check_submitted_keys(context, &command.namespace, &lineage, &spec, false)?;
+    check_submitted_keys(context, &command.namespace, &lineage, &spec)?;
     check_resubmitted(context, command)?;
 
     let submission = Submission {

@@ -41,7 +41,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
 ///
 /// A request for later may delete a key that comes meanwhile. One that was applied before publishes nothing anyway.
 fn check_deleted_keys_existed<V: StateView>(context: &Context<'_, V>, request: &PublishRequest) -> ApplyResult<(), V> {
-    let is_for_later = request.is_standby() || request.terms.publish_at.is_some();
+    let is_for_later = request.is_standby() || request.options.publish_at.is_some();
     let mut deletions = request.changes().filter(|change| change.operation == Operation::Delete);
     let unknown = deletions.find(|change| change.base_version == 0);
     let Some(change) = unknown.filter(|_| !is_for_later && request.state != RequestState::Superseded) else {
@@ -78,7 +78,7 @@ pub(crate) fn apply_as<V: StateView>(
     let statement = &command.requester.statement;
     authorize(&caller.actor, Action::Submit, &lineage, &path)?;
     check_channel(&lineage, caller, true)?;
-    check_submitted_keys(context, &path, &lineage, &command.spec, true)?;
+    check_submitted_keys(context, &path, &lineage, &command.spec)?;
 
     let set = ConfigSetName::of_submission(context, statement);
     let last_edit = set.map(|set| set.unpublished_edit(context, &path)).transpose()?;

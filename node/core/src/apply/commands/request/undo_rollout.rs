@@ -2,7 +2,7 @@
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_digest_matches, check_length};
-use crate::apply::governance::rules::effective_safeguards;
+use crate::apply::governance::rules::effective_rollout_settings;
 use crate::apply::validation::rules_for_key;
 use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
 use crate::cluster_version::Feature;
@@ -30,7 +30,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
             "an activation is never undone automatically; a reviewer can end it",
         ))?;
     }
-    if !request.terms.auto_undo {
+    if !request.options.auto_undo {
         Err(undo_unavailable("it was approved without autoUndo"))?;
     }
     if request.namespace != *namespace {
@@ -42,7 +42,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
 
     let lineage = context.existing_lineage(namespace)?;
     check_is_monitored(context, &lineage, namespace)?;
-    if !request.spec().is_some_and(|spec| spec.terms.auto_undo) {
+    if !request.spec().is_some_and(|spec| spec.options.auto_undo) {
         for change in request.effective_changes() {
             let verdict = command.verdict.as_ref();
             check_restores_no_secret(context, namespace, change.key, change.base_version, verdict)?;
@@ -67,7 +67,7 @@ pub(crate) fn check_is_monitored<V: StateView>(
 ) -> Result<(), Rejection> {
     let is_monitored = lineage.first().is_some_and(|own| {
         own.is_projected()
-            || effective_safeguards(context, &own.settings).watch.is_some()
+            || effective_rollout_settings(context, &own.settings).watch.is_some()
             || own.active_rollout().is_some()
     });
     let unmonitored = || undo_unavailable(format!("{namespace} has no projection, and so no rollout"));

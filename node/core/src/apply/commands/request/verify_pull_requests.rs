@@ -13,7 +13,7 @@
 
 use std::sync::Arc;
 
-use super::publish_held::end_hold;
+use super::publish_waiting::end_hold;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_digest_matches};
 use crate::apply::inheritance::effect_of_request;
@@ -28,7 +28,7 @@ use crate::cluster_version::Feature;
 use crate::namespace::ConfigNamespace;
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::proposal::{PublishHeld, VerifyPullRequests};
+use crate::proposal::{PublishWaiting, VerifyPullRequests};
 use crate::publish_request::{Evidence, PublishRequest, PullRequestCheck, RequestState};
 use crate::pull_request::{Baseline, MAX_PULL_REQUESTS, ReviewContext};
 use crate::reviewers::rests_on_pull_requests;
@@ -157,10 +157,10 @@ fn recheck_teams<V: StateView>(
     }
     let has_leavers = request.evidence() != Some(&evidence);
 
-    // `PublishHeld` does not publish a request that relies on members of teams. This does, right after reading the
+    // `PublishWaiting` does not publish a request that relies on members of teams. This does, right after reading the
     // teams.
     if request.is_held && !has_leavers {
-        let held = PublishHeld {
+        let held = PublishWaiting {
             request_id: request.id.clone(),
             verdict: command.verdict.clone(),
             refusal: None,

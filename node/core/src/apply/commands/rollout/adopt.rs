@@ -21,7 +21,7 @@ pub(super) fn adopt<V: StateView>(
     let lineage = context.existing_lineage(path)?;
     let found = lineage
         .first()
-        .and_then(|own| Some((own, own.settings.safeguards().scope()?)));
+        .and_then(|own| Some((own, own.settings.rollout_settings().scope()?)));
     let (own, scope) = found.ok_or_else(|| refuse(format!("{path} has no rollout")))?;
     let moved = |revision| Outcome::RolloutMoved {
         revision,

@@ -28,7 +28,7 @@ use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
 use crate::proposal::{DecideRollout, RolloutDecision, RolloutResult};
 use crate::rollout::{Choice, Promotion, Rollout, WithheldChange};
-use crate::safeguards::RolloutScope;
+use crate::rollout_settings::RolloutScope;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};

@@ -36,7 +36,7 @@ use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::{MoveRollout, RolloutResult, RolloutStep};
 use crate::rollout::{Batch, Choice, HeldState, Rollout, SelectedPod};
-use crate::safeguards::{PodCount, ReaderStageRules};
+use crate::rollout_settings::{PodCount, ReaderStageRules};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};

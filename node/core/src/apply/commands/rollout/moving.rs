@@ -27,7 +27,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::{RolloutOutcome, RolloutResult};
 use crate::rollout::{Batch, Choice, HeldState, Rollout, WithheldChange, untested_row, waits_for_ancestor};
-use crate::safeguards::{ReaderStageRules, RolloutPlan};
+use crate::rollout_settings::{ReaderStageRules, RolloutPlan};
 use crate::state::{Change, StateView};
 use crate::stored_text::{self, StoredText};
 use crate::unsettled::{History, Unsettled};

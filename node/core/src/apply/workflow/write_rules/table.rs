@@ -3,6 +3,8 @@
 //! The first refusal of a write can be stored, so a released column keeps its order. Rules that concern only one
 //! command, such as a precondition or an undo window, are in that command's handler.
 
+use std::sync::LazyLock;
+
 use strum::VariantArray;
 
 use super::WriteKind;
@@ -49,7 +51,7 @@ pub(super) enum Rule {
 }
 
 /// A point in a handler at which it checks rules. A handler passes through the stages in this order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
     /// Before a write that changes nothing is answered with success.
     Start,
@@ -103,33 +105,47 @@ const fn row(rule: Rule) -> [When; 8] {
     }
 }
 
-const fn cell(rule: Rule, kind: WriteKind<'_>) -> When {
-    let [submit, publish, put, delete, rollback, deploy, undo_request, undo_write] = row(rule);
+const fn column(kind: WriteKind<'_>) -> usize {
     match kind {
-        WriteKind::Submit { .. } => submit,
-        WriteKind::Publish(_) => publish,
-        WriteKind::Put(_) => put,
-        WriteKind::Delete(_) => delete,
-        WriteKind::Rollback(_) => rollback,
-        WriteKind::Deploy => deploy,
-        WriteKind::UndoRequest { .. } => undo_request,
-        WriteKind::UndoWrite(_) => undo_write,
+        WriteKind::Submit { .. } => 0,
+        WriteKind::Publish(_) => 1,
+        WriteKind::Put(_) => 2,
+        WriteKind::Delete(_) => 3,
+        WriteKind::Rollback(_) => 4,
+        WriteKind::Deploy => 5,
+        WriteKind::UndoRequest { .. } => 6,
+        WriteKind::UndoWrite(_) => 7,
     }
 }
 
-/// Returns the rules that a write of `kind` checks at `stage`, in order.
-pub(super) fn rules_at(stage: Stage, kind: WriteKind<'_>) -> Vec<Rule> {
-    let position = |rule: Rule| match (cell(rule, kind), stage) {
-        (When::Start(position), Stage::Start)
-        | (When::Values(position), Stage::Values)
-        | (When::Effect(position), Stage::Effect)
-        | (When::End(position), Stage::End) => Some(position),
-        _ => None,
-    };
+/// Returns the stage at which a rule is checked, and its position there.
+const fn place(when: When) -> Option<(Stage, u8)> {
+    match when {
+        When::Start(position) => Some((Stage::Start, position)),
+        When::Values(position) => Some((Stage::Values, position)),
+        When::Effect(position) => Some((Stage::Effect, position)),
+        When::End(position) => Some((Stage::End, position)),
+        When::Own | When::No => None,
+    }
+}
+
+/// Returns the rules of one column in order, for each stage.
+fn sort_column(column: usize) -> [Vec<Rule>; 4] {
     let mut rules = Rule::VARIANTS.to_vec();
-    rules.retain(|rule| position(*rule).is_some());
-    rules.sort_by_key(|rule| position(*rule));
-    rules
+    rules.sort_by_key(|rule| place(row(*rule)[column]));
+    let mut stages: [Vec<Rule>; 4] = Default::default();
+    for rule in rules {
+        if let Some((stage, _)) = place(row(rule)[column]) {
+            stages[stage as usize].push(rule);
+        }
+    }
+    stages
+}
+
+/// Returns the rules that a write of `kind` checks at `stage`, in order.
+pub(super) fn rules_at(stage: Stage, kind: WriteKind<'_>) -> &'static [Rule] {
+    static COLUMNS: LazyLock<[[Vec<Rule>; 4]; 8]> = LazyLock::new(|| std::array::from_fn(sort_column));
+    &COLUMNS[column(kind)][stage as usize]
 }
 
 impl Rule {
@@ -161,16 +177,6 @@ impl Rule {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn place(when: When) -> Option<(usize, u8)> {
-        match when {
-            When::Start(position) => Some((0, position)),
-            When::Values(position) => Some((1, position)),
-            When::Effect(position) => Some((2, position)),
-            When::End(position) => Some((3, position)),
-            When::Own | When::No => None,
-        }
-    }
 
     fn is_early(when: When) -> bool {
         matches!(when, When::Start(_) | When::Values(_))

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use super::generator::Generator;
-use crate::delivery::temporary::with_terms;
+use crate::delivery::temporary::with_options;
 use crate::delivery::unsettled::site::{PARENT, PROD, Site, Values, items};
 
 pub(super) const HARM: &str = "HARM";
@@ -116,7 +116,7 @@ impl Incident {
             .expect("every offered action is accepted")
     }
 
-    fn choose_terms(&mut self, step: usize) -> Value {
+    fn choose_options(&mut self, step: usize) -> Value {
         match self.random.below(8) {
             0 | 1 => json!({}),
             2 | 3 => json!({"undoWindow": "1h"}),
@@ -128,8 +128,8 @@ impl Incident {
 
     async fn edit(&mut self, step: usize) {
         let level = self.random.pick(&[PARENT, PARENT, PROD]);
-        let terms = self.choose_terms(step);
-        let is_temporary = terms["expiresAfter"].is_string();
+        let options = self.choose_options(step);
+        let is_temporary = options["expiresAfter"].is_string();
         let names = [&LINES[..], &KEYS[..]].concat();
         let own = format!("v{step}");
         let mut written = Settings::new();
@@ -157,12 +157,15 @@ impl Incident {
         }
 
         let values = render(&all, &written);
-        let body = with_terms(values.clone(), terms.clone());
+        let body = with_options(values.clone(), options.clone());
         let mut request = self.site.try_publish(level, body).await.expect("the edit is approved");
-        if terms["standby"].is_string() {
+        if options["standby"].is_string() {
             request = self.site.activate(&request).await;
         }
-        self.note(format!("{step}: {} at level {level}, {terms}: {values}", request["id"]));
+        self.note(format!(
+            "{step}: {} at level {level}, {options}: {values}",
+            request["id"]
+        ));
         // A permanent change ends the temporary values of its keys.
         for earlier in self
             .changes

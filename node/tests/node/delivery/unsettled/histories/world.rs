@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::command::{Action, Command, Edit, FILE, GUARDED, Kind, SECRET};
 use crate::delivery::rollouts::{fail, roles};
-use crate::delivery::temporary::with_terms;
+use crate::delivery::temporary::with_options;
 use crate::delivery::unsettled::site::{
     Answer, LEVELS, PARENT, PROD, REGION, Site, Values, items, temporary, urgent, with_dba,
 };
@@ -178,7 +178,7 @@ impl World {
             Kind::Permanent => undoable(edit.to_json()),
             Kind::Urgent => urgent(edit.to_json()),
             Kind::Temporary => temporary(edit.to_json()),
-            Kind::Switch => with_terms(edit.to_json(), json!({"standby": format!("switch-{step}")})),
+            Kind::Switch => with_options(edit.to_json(), json!({"standby": format!("switch-{step}")})),
         };
         self.shown = self.site.submit(edit.level, body).await?;
         let approved = self.site.approve(self.shown.clone()).await?;

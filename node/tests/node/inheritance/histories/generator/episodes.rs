@@ -5,7 +5,7 @@ use proptest::prelude::RngExt as _;
 use serde_json::{Value, json};
 
 use super::super::action::{
-    Action, Basis, EDITOR, Edit, LOCAL_ADMIN, MACHINE, PUBLISHERS, ROOT_ADMINS, Submission, Terms, subject,
+    Action, Basis, EDITOR, Edit, LOCAL_ADMIN, MACHINE, Options, PUBLISHERS, ROOT_ADMINS, Submission, subject,
 };
 use super::super::model::{Entry, KEYS, Key, PATHS, Path, State, is_within};
 use super::super::oracle::{RequestContent, request_id};
@@ -77,8 +77,8 @@ impl Generator {
     /// Approves and publishes a request, but sometimes leaves it open for a later episode.
     fn review(&mut self, id: &str) {
         let is_governance = !matches!(self.oracle.requests[id].subject, RequestContent::Values(..));
-        let terms = self.oracle.requests[id].terms();
-        let prefers_admins = is_governance || terms.is_urgent;
+        let options = self.oracle.requests[id].options();
+        let prefers_admins = is_governance || options.is_urgent;
         let mut admins = ROOT_ADMINS[1..].to_vec();
         if self.state.is_admin(LOCAL_ADMIN, self.oracle.requests[id].namespace) {
             admins.push(LOCAL_ADMIN);
@@ -110,7 +110,7 @@ impl Generator {
             let publish = if is_due { Action::PublishDue } else { Action::Publish };
             self.perform(&publish(id.to_owned()));
         }
-        if terms.is_standby {
+        if options.is_standby {
             self.activate(id);
         }
     }
@@ -142,10 +142,10 @@ impl Generator {
             edits,
             undo_window: self.chance(70).then_some(window.min(longest)),
             publish_at: self.chance(12).then_some(self.now + 2 * MINUTE),
-            terms: Terms::default(),
+            options: Options::default(),
             basis: Basis::None,
         };
-        self.with_terms(submission)
+        self.with_options(submission)
     }
 
     fn submit(&mut self, path: Path, edits: Vec<(Key, Edit)>) -> Option<String> {
@@ -258,7 +258,7 @@ impl Generator {
             return;
         }
         let mut submission = self.submission(path, edits);
-        submission.terms.is_standby = false;
+        submission.options.is_standby = false;
         let outcome = self.perform(&Action::Submit(Submission { basis, ..submission }));
         if let Some(id) = outcome.as_ref().and_then(request_id) {
             if self.chance(30) {

@@ -4,19 +4,19 @@ use super::super::action::{Action, EDITOR, MACHINE, PUBLISHERS, ROOT_ADMINS, Sub
 use super::{Generator, MINUTE};
 
 impl Generator {
-    /// Adds random terms. Urgency is likeliest during a freeze, and from an admin, who may then pass it.
-    pub(super) fn with_terms(&mut self, mut submission: Submission) -> Submission {
+    /// Adds random options. Urgency is likeliest during a freeze, and from an admin, who may then pass it.
+    pub(super) fn with_options(&mut self, mut submission: Submission) -> Submission {
         if !self.state.is_version_4 {
             return submission;
         }
         let is_frozen = self.state.is_frozen(submission.namespace, self.now);
-        submission.terms.is_urgent = self.chance(if is_frozen { 70 } else { 10 });
-        if submission.terms.is_urgent && self.chance(70) {
+        submission.options.is_urgent = self.chance(if is_frozen { 70 } else { 10 });
+        if submission.options.is_urgent && self.chance(70) {
             submission.by = ROOT_ADMINS[0];
         }
         if self.chance(25) {
-            submission.terms.expires_after = Some(self.pick(&[MINUTE, 5 * MINUTE]));
-            submission.terms.is_standby = submission.publish_at.is_none() && self.chance(35);
+            submission.options.expires_after = Some(self.pick(&[MINUTE, 5 * MINUTE]));
+            submission.options.is_standby = submission.publish_at.is_none() && self.chance(35);
         }
         submission
     }

@@ -25,7 +25,7 @@ impl Oracle {
             && let Some(activation) = self.requests.get_mut(&id)
             && let Some(end) = activation.expires_at()
             && let RequestContent::Values(submission, _) = &mut activation.subject
-            && let Some(duration) = &mut submission.terms.expires_after
+            && let Some(duration) = &mut submission.options.expires_after
         {
             *duration += end.max(step.now + *period) - end;
             return true;
@@ -39,18 +39,18 @@ impl Oracle {
             return Ok(());
         };
         let mut activation = self.requests[standby].clone();
-        let terms = activation.terms();
+        let options = activation.options();
         ensure!(
-            terms.is_standby && PUBLISHERS.contains(person),
+            options.is_standby && PUBLISHERS.contains(person),
             "{person} may not activate it"
         );
         ensure!(
-            Some(*period) <= terms.expires_after,
+            Some(*period) <= options.expires_after,
             "it was approved for a shorter time"
         );
         if let RequestContent::Values(submission, _) = &mut activation.subject {
-            submission.terms.is_standby = false;
-            submission.terms.expires_after = Some(*period);
+            submission.options.is_standby = false;
+            submission.options.expires_after = Some(*period);
         }
         self.requests
             .insert(request_id(step.outcome).expect("an activation"), activation);

@@ -14,11 +14,10 @@ mod values;
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, ReaderRollout, WorkloadRef};
 use confman_translate::adoption::NEXT_OWNER_ANNOTATION;
 use confman_translate::adoption::moving::MOVE_ANNOTATION;
-use confman_translate::config_map::standing::Marks;
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::access;
+use super::{access, consents};
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::observe::origin::{Origin, Record};
@@ -50,10 +49,7 @@ pub(super) fn extend_plan(
         origin.object.name_any()
     ));
 
-    let is_moved = |name: &&String| {
-        let map = state.config_maps.get(*name);
-        map.is_some_and(|map| Marks::of(&map.metadata).consent == Some(input.name.as_str()))
-    };
+    let is_moved = |name: &&String| state.config_maps.get(*name).is_some_and(|map| consents(input, map));
     plan.awaited_maps = names.iter().filter(|name| !is_moved(name)).cloned().collect();
 
     // The move has begun. Once the origin has given up a ConfigMap or its projections, the first steps are not planned

@@ -15,7 +15,7 @@ use confman_api::internal::{Claim, Rejection, RequestSpec};
 use confman_api::principal::Principal;
 use confman_api::publish_request::PublishingOptions;
 use confman_translate::config_set::no_safe_order_message;
-use confman_translate::terms::check_schedule;
+use confman_translate::publishing::check_schedule;
 use confman_validate::offline::{ClusterSettings, Report, folder_paths};
 
 use super::group::Declared;
@@ -54,12 +54,13 @@ impl<'a> Simulation<'a> {
             }
             for manifest in &declared.writers {
                 let spec = requests::build(manifest, Vec::new()).unwrap_or_default();
-                let permanent = spec.filter(|spec| spec.terms.standby.is_none() && spec.terms.expires_after.is_none());
+                let permanent =
+                    spec.filter(|spec| spec.options.standby.is_none() && spec.options.expires_after.is_none());
                 let Some(mut spec) = permanent.as_ref().and_then(requests::without_history) else {
                     continue;
                 };
                 // The base counts as published already, so options such as `publishAt` no longer apply.
-                spec.terms = PublishingOptions::default();
+                spec.options = PublishingOptions::default();
                 if self.submit(declared, spec).is_err() {
                     let message = "this is left out of the base, because the cluster would refuse it";
                     self.report(manifest.at(Severity::Unknown, "/spec", message));
@@ -203,7 +204,7 @@ impl<'a> Simulation<'a> {
                 return None;
             }
         };
-        if let Err(error) = check_schedule(spec.terms, self.input.now) {
+        if let Err(error) = check_schedule(spec.options, self.input.now) {
             // A past `publishAt` is an error only in a request that this change adds. Without `--base`, that is unknown.
             let earlier = self
                 .input
@@ -217,7 +218,7 @@ impl<'a> Simulation<'a> {
                 finding.severity = Severity::Warning;
             }
             self.report(finding);
-            spec.terms.publish_at = None;
+            spec.options.publish_at = None;
         }
         // Leave out drafts, rollbacks and `expectedVersion`, which refer to the history of a real cluster.
         let checkable = requests::without_history(&spec);

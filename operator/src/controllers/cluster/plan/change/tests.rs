@@ -76,7 +76,7 @@ pub(crate) fn running_cluster(members: usize, desired: usize) -> Observed {
     observed.stateful_set = Some(serde_json::from_value(set).expect("a StatefulSet"));
     let node = |ordinal| NodeAddress {
         pod: format!("demo-{ordinal}"),
-        courier_url: format!("https://node-{ordinal}:2"),
+        internal_url: format!("https://node-{ordinal}:2"),
         peer_address: format!("node-{ordinal}:1"),
     };
     let pod = |ordinal| ObservedPod {

@@ -67,7 +67,7 @@ impl Nodes {
         let is_activation = how == Publish::Activation;
         let mut spec = builders::spec("shop", &key, text);
         spec.value = Some(ConfigValue::from_text(text).expect("a text"));
-        spec.terms = PublishingOptions {
+        spec.options = PublishingOptions {
             undo_window: Some(HOUR),
             auto_undo: true,
             urgent: how != Publish::Ordinary,

@@ -96,7 +96,10 @@ fn unfinished_changes(input: &Input, state: &State, origin: &Origin) -> Vec<Stri
         ));
     }
 
-    for map in maps.iter().filter(|map| Standing::of(&origin.object, map).is_paused) {
+    for map in maps
+        .iter()
+        .filter(|map| Standing::of_metadata(&origin.object, &map.metadata).is_paused)
+    {
         let name = map.name_any();
         found.push(format!(
             "ConfigMap {name} is paused. Submit its edits, and then remove its annotation {PAUSED_ANNOTATION}:\n  {}",

@@ -22,13 +22,13 @@ use crate::apply::workflow::reopening::reopen_if_unapproved;
 use crate::cluster_version::Feature;
 use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::Outcome;
-use crate::proposal::PublishHeld;
+use crate::proposal::PublishWaiting;
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::reviewers::rests_on_teams;
 use crate::state::{Change, StateView};
 use crate::stored_text::{self, StoredText};
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> ApplyResult<StateUpdate, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishWaiting) -> ApplyResult<StateUpdate, V> {
     let request = context.load_request(&command.request_id)?;
     if request.awaits_expiry() {
         let lineage = context.lineage(&request.namespace)?;
@@ -58,7 +58,7 @@ pub(super) fn end_hold<V: StateView>(
     context: &Context<'_, V>,
     request: PublishRequest,
     lineage: &Lineage,
-    command: &PublishHeld,
+    command: &PublishWaiting,
 ) -> ApplyResult<StateUpdate, V> {
     let is_held = request.state == RequestState::Approved && request.is_held;
     let identity = &context.cluster()?.identity;
@@ -84,7 +84,7 @@ fn publish_if_due<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
     lineage: &Lineage,
-    command: &PublishHeld,
+    command: &PublishWaiting,
 ) -> ApplyResult<StateUpdate, V> {
     let verdict = command.verdict.as_ref();
     let effect = effect_of_request(context, &request, lineage, verdict)?;

@@ -9,9 +9,9 @@ use super::RolloutSettings;
 /// A label and what it parses to. It is no part of the settings' value: all caches are equal, and a clone starts empty
 /// because it is usually about to be edited.
 #[derive(Default)]
-pub struct SafeguardsCache(OnceLock<Box<(String, RolloutSettings)>>);
+pub struct RolloutSettingsCache(OnceLock<Box<(String, RolloutSettings)>>);
 
-impl SafeguardsCache {
+impl RolloutSettingsCache {
     pub(crate) fn get(&self, label: &str) -> RolloutSettings {
         self.peek(label).into_owned()
     }
@@ -29,22 +29,22 @@ impl SafeguardsCache {
     }
 }
 
-impl Clone for SafeguardsCache {
+impl Clone for RolloutSettingsCache {
     fn clone(&self) -> Self {
         Self::default()
     }
 }
 
-impl PartialEq for SafeguardsCache {
+impl PartialEq for RolloutSettingsCache {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for SafeguardsCache {}
+impl Eq for RolloutSettingsCache {}
 
-impl fmt::Debug for SafeguardsCache {
+impl fmt::Debug for RolloutSettingsCache {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("SafeguardsCache")
+        formatter.write_str("RolloutSettingsCache")
     }
 }

@@ -1,4 +1,4 @@
-//! Validates safeguards that are being written. The types themselves accept more, because stored labels and old log
+//! Validates rollout settings that are being written. The types themselves accept more, because stored labels and old log
 //! entries must keep their meaning.
 
 use std::collections::BTreeSet;
@@ -15,13 +15,13 @@ const MAX_STAGE_NAME_BYTES: usize = 63;
 /// A mistake in rollout rules.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field} is invalid: {detail}")]
-pub struct InvalidSafeguards {
+pub struct InvalidRolloutSettings {
     /// The path from the namespace's settings, such as `rollout.stages[0].name`.
     pub field: String,
     pub detail: String,
 }
 
-impl InvalidSafeguards {
+impl InvalidRolloutSettings {
     pub(crate) fn new(field: impl Into<String>, detail: impl Into<String>) -> Self {
         Self {
             field: field.into(),
@@ -67,7 +67,7 @@ const PROJECTION_ROLLOUT: Shape = Shape::Object(&[("stages", Shape::List(&PROJEC
 const WATCH: Shape = Shape::Object(&[("bake", Shape::Any), ("health", HEALTH)]);
 
 impl Shape {
-    fn check(&self, field: &str, json: &Value) -> Result<(), InvalidSafeguards> {
+    fn check(&self, field: &str, json: &Value) -> Result<(), InvalidRolloutSettings> {
         match (self, json) {
             (Self::Object(known), Value::Object(members)) => {
                 for (name, member) in members {
@@ -75,13 +75,15 @@ impl Shape {
                     let Some((_, shape)) = known.iter().find(|(other, _)| *other == name.as_str()) else {
                         let names: Vec<_> = known.iter().map(|(other, _)| *other).collect();
                         let detail = format!("it is unknown; expected one of {}", names.join(", "));
-                        return Err(InvalidSafeguards::new(field, detail));
+                        return Err(InvalidRolloutSettings::new(field, detail));
                     };
                     shape.check(&field, member)?;
                 }
             }
             // Serde would take the items for the members, in order.
-            (Self::Object(_), Value::Array(_)) => return Err(InvalidSafeguards::new(field, "it must be an object")),
+            (Self::Object(_), Value::Array(_)) => {
+                return Err(InvalidRolloutSettings::new(field, "it must be an object"));
+            }
             (Self::List(shape), Value::Array(items)) => {
                 for (index, item) in items.iter().enumerate() {
                     shape.check(&format!("{field}[{index}]"), item)?;
@@ -97,27 +99,27 @@ impl Shape {
         Ok(())
     }
 
-    fn parse<T: DeserializeOwned + Default>(&self, field: &str, json: &Value) -> Result<T, InvalidSafeguards> {
+    fn parse<T: DeserializeOwned + Default>(&self, field: &str, json: &Value) -> Result<T, InvalidRolloutSettings> {
         if json.is_null() {
             return Ok(T::default());
         }
         self.check(field, json)?;
-        T::deserialize(json).map_err(|error| InvalidSafeguards::new(field, error.to_string()))
+        T::deserialize(json).map_err(|error| InvalidRolloutSettings::new(field, error.to_string()))
     }
 }
 
 /// The members of the label, which have not been checked yet.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(crate) struct UncheckedSafeguards {
+pub(crate) struct UncheckedRolloutSettings {
     pub(crate) rollouts: Value,
     pub(crate) watch: Value,
     pub(crate) rollout: Value,
 }
 
-impl UncheckedSafeguards {
+impl UncheckedRolloutSettings {
     /// Rejects unknown members and wrong types.
-    pub(crate) fn parse(&self) -> Result<RolloutSettings, InvalidSafeguards> {
+    pub(crate) fn parse(&self) -> Result<RolloutSettings, InvalidRolloutSettings> {
         Ok(RolloutSettings {
             rollouts: Shape::Map(&PROJECTION_ROLLOUT).parse("rollouts", &self.rollouts)?,
             watch: WATCH.parse("watch", &self.watch)?,
@@ -127,31 +129,34 @@ impl UncheckedSafeguards {
 }
 
 /// Checks that the rules in `label` are understood in full, and that their stages can run.
-pub(crate) fn validate_label(label: &str) -> Result<(), InvalidSafeguards> {
-    let unchecked: UncheckedSafeguards = serde_json::from_str(label).map_err(|error| {
+pub(crate) fn validate_label(label: &str) -> Result<(), InvalidRolloutSettings> {
+    let unchecked: UncheckedRolloutSettings = serde_json::from_str(label).map_err(|error| {
         let detail = format!("{SAFEGUARDS_LABEL} does not describe rollouts: {error}");
-        InvalidSafeguards::new("labels", detail)
+        InvalidRolloutSettings::new("labels", detail)
     })?;
-    let safeguards = unchecked.parse()?;
-    for (name, rollout) in &safeguards.rollouts {
+    let rollout_settings = unchecked.parse()?;
+    for (name, rollout) in &rollout_settings.rollouts {
         check_stages(&format!("rollouts.{name}.stages"), &rollout.stages)?;
     }
-    let Some(rollout) = &safeguards.rollout else {
+    let Some(rollout) = &rollout_settings.rollout else {
         return Ok(());
     };
     check_stages("rollout.stages", &rollout.common_rules().stages)?;
     for (index, stage) in rollout.stages.iter().enumerate() {
         if matches!(stage.pods, Some(PodCount::Number(0) | PodCount::Percent(0 | 101..))) {
             let detail = "give a number of at least 1, or a percent from 1 to 100";
-            return Err(InvalidSafeguards::new(format!("rollout.stages[{index}].pods"), detail));
+            return Err(InvalidRolloutSettings::new(
+                format!("rollout.stages[{index}].pods"),
+                detail,
+            ));
         }
     }
     Ok(())
 }
 
-fn check_stages(field: &str, stages: &[StageRules]) -> Result<(), InvalidSafeguards> {
+fn check_stages(field: &str, stages: &[StageRules]) -> Result<(), InvalidRolloutSettings> {
     if stages.is_empty() {
-        return Err(InvalidSafeguards::new(field, "give at least one stage"));
+        return Err(InvalidRolloutSettings::new(field, "give at least one stage"));
     }
     let mut names = BTreeSet::new();
     for (index, StageRules { name, .. }) in stages.iter().enumerate() {
@@ -159,11 +164,11 @@ fn check_stages(field: &str, stages: &[StageRules]) -> Result<(), InvalidSafegua
         let is_unprintable = name.chars().any(|letter| letter.is_control() || is_invisible(letter));
         if is_unprintable || name.trim().is_empty() || name.len() > MAX_STAGE_NAME_BYTES {
             let detail = format!("it must be 1 to {MAX_STAGE_NAME_BYTES} bytes of printable text");
-            return Err(InvalidSafeguards::new(field, detail));
+            return Err(InvalidRolloutSettings::new(field, detail));
         }
         if !names.insert(name) {
             let detail = format!("another stage is also named {name}; rename one of them");
-            return Err(InvalidSafeguards::new(field, detail));
+            return Err(InvalidRolloutSettings::new(field, detail));
         }
     }
     Ok(())

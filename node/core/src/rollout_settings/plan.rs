@@ -103,11 +103,11 @@ impl RolloutSettings {
 
 impl From<ReaderRules> for RolloutPlan {
     fn from(rules: ReaderRules) -> Self {
-        let safeguards = RolloutSettings {
+        let rollout_settings = RolloutSettings {
             rollout: Some(rules),
             ..RolloutSettings::default()
         };
-        safeguards.into_plan(RolloutScope::Readers)
+        rollout_settings.into_plan(RolloutScope::Readers)
     }
 }
 

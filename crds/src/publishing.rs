@@ -1,5 +1,5 @@
-//! The terms of a request (such as `undoWindow` and `publishAt`), and the `with_terms!` macro that adds them to
-//! every spec that has them. The terms remain top-level fields, both in manifests and in Rust.
+//! The options of a request (such as `undoWindow` and `publishAt`), and the `with_options!` macro that adds them to
+//! every spec that has them. The options remain top-level fields, both in manifests and in Rust.
 
 /// The undo and scheduling options of a request, as written in a manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,17 +20,17 @@ pub struct PublishingOptions {
     pub available_for: Option<String>,
 }
 
-/// Declares a struct with a field for each term, and accessors that get and set the fields as one [`PublishingOptions`].
+/// Declares a struct with a field for each option, and accessors that get and set the fields as one [`PublishingOptions`].
 ///
 /// The leading `request:`, `config_set:` or `edit:` selects the field descriptions and schema constraints. An `edit`
-/// has no constraints, because admission writes its terms. Fields in `after_terms` are serialized after the terms.
-macro_rules! with_terms {
-    (request: $($item:tt)*) => { with_terms!(@declare request = true, set = false, edit = false; $($item)*); };
-    (config_set: $($item:tt)*) => { with_terms!(@declare request = false, set = true, edit = false; $($item)*); };
-    (edit: $($item:tt)*) => { with_terms!(@declare request = false, set = false, edit = true; $($item)*); };
+/// has no constraints, because admission writes its options. Fields in `after_options` are serialized after the options.
+macro_rules! with_options {
+    (request: $($item:tt)*) => { with_options!(@declare request = true, set = false, edit = false; $($item)*); };
+    (config_set: $($item:tt)*) => { with_options!(@declare request = false, set = true, edit = false; $($item)*); };
+    (edit: $($item:tt)*) => { with_options!(@declare request = false, set = false, edit = true; $($item)*); };
     (
         @declare request = $request:tt, set = $set:tt, edit = $edit:tt;
-        $(#[$($attribute:tt)*])* pub struct $name:ident { $($before:tt)* } $(after_terms { $($after:tt)* })?
+        $(#[$($attribute:tt)*])* pub struct $name:ident { $($before:tt)* } $(after_options { $($after:tt)* })?
     ) => {
         $(#[$($attribute)*])*
         pub struct $name {
@@ -100,7 +100,7 @@ macro_rules! with_terms {
 
         impl $name {
             /// Returns the undo and scheduling options.
-            pub fn terms(&self) -> PublishingOptions {
+            pub fn options(&self) -> PublishingOptions {
                 PublishingOptions {
                     undo_window: self.undo_window.clone(),
                     auto_undo: self.auto_undo,
@@ -114,12 +114,12 @@ macro_rules! with_terms {
 
             /// Replaces the undo and scheduling options.
             #[must_use]
-            pub fn with_terms(self, terms: PublishingOptions) -> Self {
-                let PublishingOptions { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = terms;
+            pub fn with_options(self, options: PublishingOptions) -> Self {
+                let PublishingOptions { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = options;
                 Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, ..self }
             }
         }
     };
 }
 
-pub(crate) use with_terms;
+pub(crate) use with_options;

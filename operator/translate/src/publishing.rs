@@ -1,4 +1,4 @@
-//! Parses, checks and describes the terms of a request (such as `undoWindow` and `publishAt`), which reviewers
+//! Parses, checks and describes the options of a request (such as `undoWindow` and `publishAt`), which reviewers
 //! approve together with its values.
 
 use std::fmt::Display;
@@ -10,7 +10,6 @@ use confman_api::publish_request::PublishingOptions;
 use confman_crds::{ConfigNamespace, PublishMode, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 
 use super::{FieldError, in_field};
-pub use crate::compat::terms::*;
 
 /// Condition and Event reason for a published request that was undone.
 pub const UNDONE: &str = "Undone";
@@ -22,12 +21,12 @@ const PUBLISH_AT_FIELD: &str = "spec.publishAt";
 const AVAILABLE_FOR_FIELD: &str = "spec.availableFor";
 
 pub fn from_request(spec: &PublishRequestSpec) -> Result<PublishingOptions, FieldError> {
-    parse(&spec.terms())
+    parse(&spec.options())
 }
 
-/// Returns the terms that reviewers approve: those in the spec, with the undo window and `autoUndo` from the status if
+/// Returns the options that reviewers approve: those in the spec, with the undo window and `autoUndo` from the status if
 /// the spec has none, and with the defaults of a standby change.
-pub fn effective_terms(request: &PublishRequest) -> Result<PublishingOptions, FieldError> {
+pub fn effective_options(request: &PublishRequest) -> Result<PublishingOptions, FieldError> {
     let requested = from_request(&request.spec)?;
     let reported = request.status.as_ref().and_then(|status| status.undo_window.as_deref());
     let window = requested.undo_window.or(parse_period("status.undoWindow", reported)?);
@@ -45,50 +44,50 @@ pub fn effective_terms(request: &PublishRequest) -> Result<PublishingOptions, Fi
     })
 }
 
-pub(crate) fn parse(terms: &confman_crds::PublishingOptions) -> Result<PublishingOptions, FieldError> {
-    let undo_window = parse_undo_window(UNDO_WINDOW_FIELD, terms.undo_window.as_deref())?;
-    if terms.auto_undo && undo_window == Some(Period::ZERO) {
+pub(crate) fn parse(options: &confman_crds::PublishingOptions) -> Result<PublishingOptions, FieldError> {
+    let undo_window = parse_undo_window(UNDO_WINDOW_FIELD, options.undo_window.as_deref())?;
+    if options.auto_undo && undo_window == Some(Period::ZERO) {
         let detail = "it needs an undo window; set spec.undoWindow to a period such as 1h, or remove autoUndo";
         return Err(FieldError::new("spec.autoUndo", detail));
     }
-    if terms.standby.is_some() && terms.publish_at.is_some() {
+    if options.standby.is_some() && options.publish_at.is_some() {
         let detail = "a standby change waits for its activation; remove it";
         return Err(FieldError::new(PUBLISH_AT_FIELD, detail));
     }
-    if terms.standby.is_none() && terms.available_for.is_some() {
+    if options.standby.is_none() && options.available_for.is_some() {
         let detail = "it is for a standby change; set spec.standby, or remove it";
         return Err(FieldError::new(AVAILABLE_FOR_FIELD, detail));
     }
-    let standby = terms.standby.as_deref().map(StandbyName::parse).transpose();
+    let standby = options.standby.as_deref().map(StandbyName::parse).transpose();
     Ok(PublishingOptions {
         undo_window,
-        auto_undo: terms.auto_undo,
-        publish_at: parse_time(PUBLISH_AT_FIELD, terms.publish_at.as_deref())?,
-        urgent: terms.urgent,
+        auto_undo: options.auto_undo,
+        publish_at: parse_time(PUBLISH_AT_FIELD, options.publish_at.as_deref())?,
+        urgent: options.urgent,
         expires_after: parse_lifetime(
             "spec.expiresAfter",
-            terms.expires_after.as_deref(),
+            options.expires_after.as_deref(),
             PublishingOptions::MAX_EXPIRY,
         )?,
         standby: in_field("spec.standby", standby)?,
         available_for: parse_lifetime(
             AVAILABLE_FOR_FIELD,
-            terms.available_for.as_deref(),
+            options.available_for.as_deref(),
             PublishingOptions::MAX_AVAILABILITY,
         )?,
     })
 }
 
-/// Converts `terms` to their CRD form; the inverse of [`parse`].
-pub(crate) fn to_crd(terms: PublishingOptions) -> confman_crds::PublishingOptions {
+/// Converts `options` to their CRD form; the inverse of [`parse`].
+pub(crate) fn to_crd(options: PublishingOptions) -> confman_crds::PublishingOptions {
     confman_crds::PublishingOptions {
-        undo_window: terms.undo_window.map(|window| window.to_string()),
-        auto_undo: terms.auto_undo,
-        publish_at: terms.publish_at.map(|at| at.to_string()),
-        urgent: terms.urgent,
-        expires_after: terms.expires_after.map(|period| period.to_string()),
-        standby: terms.standby.map(String::from),
-        available_for: terms.available_for.map(|period| period.to_string()),
+        undo_window: options.undo_window.map(|window| window.to_string()),
+        auto_undo: options.auto_undo,
+        publish_at: options.publish_at.map(|at| at.to_string()),
+        urgent: options.urgent,
+        expires_after: options.expires_after.map(|period| period.to_string()),
+        standby: options.standby.map(String::from),
+        available_for: options.available_for.map(|period| period.to_string()),
     }
 }
 
@@ -119,8 +118,8 @@ pub(crate) fn parse_time(field: &str, text: Option<&str>) -> Result<Option<Times
 }
 
 /// Rejects a `publishAt` that has passed.
-pub fn check_schedule(terms: PublishingOptions, now: Timestamp) -> Result<(), FieldError> {
-    terms
+pub fn check_schedule(options: PublishingOptions, now: Timestamp) -> Result<(), FieldError> {
+    options
         .past_schedule(now)
         .map_or(Ok(()), |at| Err(past_schedule_error(at)))
 }
@@ -130,16 +129,16 @@ pub(crate) fn past_schedule_error(at: Timestamp) -> FieldError {
     FieldError::new(PUBLISH_AT_FIELD, detail)
 }
 
-/// Rejects terms that the workflow of `namespace` itself forbids. Inherited rules are not checked, because only the
+/// Rejects options that the workflow of `namespace` itself forbids. Inherited rules are not checked, because only the
 /// nodes know them.
-pub fn check_allowed(terms: PublishingOptions, namespace: &ConfigNamespace) -> Result<(), FieldError> {
+pub fn check_allowed(options: PublishingOptions, namespace: &ConfigNamespace) -> Result<(), FieldError> {
     let workflow = namespace.spec.workflow.as_ref();
-    if terms.publish_at.is_some() && workflow.is_some_and(|workflow| workflow.publish == Some(PublishMode::Manual)) {
+    if options.publish_at.is_some() && workflow.is_some_and(|workflow| workflow.publish == Some(PublishMode::Manual)) {
         let detail = "workflow.publish is manual, so a reviewer chooses the time; remove it";
         return Err(FieldError::new(PUBLISH_AT_FIELD, detail));
     }
     let limit = workflow.and_then(|workflow| Period::parse(workflow.max_undo_window.as_deref()?).ok());
-    match terms.undo_window.zip(limit) {
+    match options.undo_window.zip(limit) {
         Some((window, limit)) if window > limit => Err(FieldError::new(
             UNDO_WINDOW_FIELD,
             format!(
@@ -174,21 +173,21 @@ pub fn describe_undo(by: &impl Display, at: &impl Display, comment: Option<&str>
     format!("undone by {} at {at}{}", actor_name(by), why.unwrap_or_default())
 }
 
-/// Describes the terms, such as `undo window 1h`; `None` if none is set.
-pub fn describe(terms: PublishingOptions) -> Option<String> {
-    let window = terms.undo_window.filter(|window| *window != Period::ZERO);
-    let expiry = match terms.available_for {
+/// Describes the options, such as `undo window 1h`; `None` if none is set.
+pub fn describe(options: PublishingOptions) -> Option<String> {
+    let window = options.undo_window.filter(|window| *window != Period::ZERO);
+    let expiry = match options.available_for {
         Some(_) => "each activation lasts up to",
         None => "expires after",
     };
     let parts = [
-        terms.urgent.then(|| "urgent".to_owned()),
-        terms.standby.map(|name| format!("standby change {name}")),
-        terms.available_for.map(|period| format!("available for {period}")),
-        terms.expires_after.map(|period| format!("{expiry} {period}")),
-        terms.publish_at.map(|at| format!("scheduled for {at}")),
+        options.urgent.then(|| "urgent".to_owned()),
+        options.standby.map(|name| format!("standby change {name}")),
+        options.available_for.map(|period| format!("available for {period}")),
+        options.expires_after.map(|period| format!("{expiry} {period}")),
+        options.publish_at.map(|at| format!("scheduled for {at}")),
         window.map(|window| format!("undo window {window}")),
-        terms
+        options
             .auto_undo
             .then(|| "automatic undo if the rollout fails".to_owned()),
     ];
@@ -208,18 +207,18 @@ mod tests {
     }
 
     #[test]
-    fn omitted_terms_are_neither_stored_nor_stamped() {
+    fn omitted_options_are_neither_stored_nor_stamped() {
         let plain = request(json!({}));
         assert_eq!(json!(plain.spec), json!({"namespaceRef": {"name": "payments"}}));
-        assert!(effective_terms(&plain).expect("valid terms").is_empty());
+        assert!(effective_options(&plain).expect("valid terms").is_empty());
     }
 
     #[test]
     fn standby_defaults_are_approved_but_not_stamped() {
         let standby = request(json!({"standby": "payments-off", "urgent": true}));
         let stamped = from_request(&standby.spec).expect("valid terms");
-        assert_eq!(to_crd(stamped), standby.spec.terms());
-        let approved = effective_terms(&standby).expect("valid terms");
+        assert_eq!(to_crd(stamped), standby.spec.options());
+        let approved = effective_options(&standby).expect("valid terms");
         assert_eq!(parse(&to_crd(approved)).expect("valid terms"), approved);
         assert_eq!(
             describe(approved).as_deref(),
@@ -228,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_temporary_terms_name_their_field() {
+    fn invalid_temporary_options_name_their_field() {
         for (spec, field) in [
             (json!({"expiresAfter": "0s"}), "spec.expiresAfter"),
             (json!({"expiresAfter": "31d"}), "spec.expiresAfter"),

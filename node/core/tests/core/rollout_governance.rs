@@ -3,7 +3,7 @@
 use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, DeclareNamespace, FailedRollout, UndoRollout};
-use confman_core::safeguards::{RolloutSettings, SAFEGUARDS_LABEL};
+use confman_core::rollout_settings::{RolloutSettings, SAFEGUARDS_LABEL};
 use confman_testing::builders::{path, result_label, settings, spec, workflow};
 use confman_testing::world::World;
 use serde_json::{Value, json};
@@ -19,30 +19,35 @@ fn checks() -> Value {
     json!({"errors": {"query": "x".repeat(1000), "threshold": {"max": 1}}})
 }
 
-fn settings_with(safeguards: Option<&Value>) -> NamespaceSettings {
-    let label = safeguards.map(|json| (SAFEGUARDS_LABEL.to_owned(), json.to_string()));
+fn settings_with(rollout_settings: Option<&Value>) -> NamespaceSettings {
+    let label = rollout_settings.map(|json| (SAFEGUARDS_LABEL.to_owned(), json.to_string()));
     NamespaceSettings {
         labels: label.into_iter().collect(),
         ..settings(payments(None))
     }
 }
 
-fn declaration(world: &World, by: &str, safeguards: Option<&Value>) -> DeclareNamespace {
-    world.declaration_with_settings(by, "/payments", "payments", settings_with(safeguards))
+fn declaration(world: &World, by: &str, rollout_settings: Option<&Value>) -> DeclareNamespace {
+    world.declaration_with_settings(by, "/payments", "payments", settings_with(rollout_settings))
 }
 
 fn in_force(world: &World) -> RolloutSettings {
-    world.namespace("/payments").expect("it exists").settings.safeguards()
+    world
+        .namespace("/payments")
+        .expect("it exists")
+        .settings
+        .rollout_settings()
 }
 
 #[test]
 fn adding_check_is_immediate_but_removal_needs_approval() {
     let mut world = World::new();
     let (plain, checked) = (stages(&json!({})), stages(&checks()));
-    let declare = |world: &mut World, by, safeguards| world.apply_declaration(&declaration(world, by, safeguards));
+    let declare =
+        |world: &mut World, by, rollout_settings| world.apply_declaration(&declaration(world, by, rollout_settings));
     assert_eq!(result_label(&declare(&mut world, "root", Some(&plain))), "ok");
-    for safeguards in [Some(&checked), None] {
-        assert_eq!(result_label(&declare(&mut world, "bob", safeguards)), "Forbidden");
+    for rollout_settings in [Some(&checked), None] {
+        assert_eq!(result_label(&declare(&mut world, "bob", rollout_settings)), "Forbidden");
     }
     let added = declare(&mut world, "ann", Some(&checked));
     assert!(matches!(added, Ok(Outcome::NamespaceDeclared { .. })), "{added:?}");
@@ -61,9 +66,9 @@ fn existing_stamp_may_only_record_plain_stages_once() {
     let mut world = World::new();
     let stored = declaration(&world, "root", None);
     world.apply_declaration(&stored).expect("it is declared");
-    let mut again = |safeguards: Option<&Value>| {
+    let mut again = |rollout_settings: Option<&Value>| {
         let command = DeclareNamespace {
-            settings: settings_with(safeguards),
+            settings: settings_with(rollout_settings),
             ..stored.clone()
         };
         result_label(&world.apply_declaration(&command))
@@ -82,7 +87,7 @@ fn watch_allows_operator_undo_without_viewer_role() {
         let declared = declaration(&world, "root", Some(&watch));
         world.apply_declaration(&declared).expect("it is declared");
         let mut change = spec("payments", "rate", "1");
-        (change.terms.undo_window, change.terms.auto_undo) = ("1h".to_owned().try_into().ok(), true);
+        (change.options.undo_window, change.options.auto_undo) = ("1h".to_owned().try_into().ok(), true);
         world.submit_spec("ada", "r1", change).expect("it is submitted");
         world.approve("bob", "r1").expect("it is published");
         let request = world.request("r1").expect("it exists");
@@ -102,8 +107,8 @@ fn watch_allows_operator_undo_without_viewer_role() {
 #[test]
 fn safeguards_label_is_ungoverned_before_version_3() {
     let mut world = World::created_at(2, workflow(1));
-    for safeguards in [Some(&stages(&json!({}))), Some(&json!(1)), None] {
-        let declared = world.apply_declaration(&declaration(&world, "root", safeguards));
+    for rollout_settings in [Some(&stages(&json!({}))), Some(&json!(1)), None] {
+        let declared = world.apply_declaration(&declaration(&world, "root", rollout_settings));
         let is_declared = matches!(declared, Ok(Outcome::NamespaceDeclared { .. }));
         assert!(is_declared, "{declared:?}");
     }

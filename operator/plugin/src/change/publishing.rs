@@ -1,4 +1,4 @@
-//! Command-line options for a request's terms: its undo window, schedule, urgency, expiry and standby name.
+//! The flags for a request's publishing options: its undo window, schedule, urgency, expiry and standby name.
 
 use confman_api::ids::{Period, StandbyName, Timestamp};
 use confman_api::publish_request::PublishingOptions;
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 /// The publishing options of a request, which reviewers approve together with its values.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
-pub(crate) struct TermOptions {
+pub(crate) struct PublishingFlags {
     /// How long after publishing you or any reviewer can undo the change without a review, such as 1h; 0s for no undo.
     /// Default: the namespace's default undo window.
     #[arg(long, value_name = "DURATION", value_parser = Period::parse)]
@@ -32,8 +32,8 @@ pub(crate) struct TermOptions {
     pub(crate) available_for: Option<Period>,
 }
 
-impl TermOptions {
-    /// Writes the terms into `spec`, the JSON spec of a `PublishRequest` or `ConfigSet`.
+impl PublishingFlags {
+    /// Writes the options into `spec`, the JSON spec of a `PublishRequest` or `ConfigSet`.
     pub(crate) fn add_to_spec(self, spec: &mut Value) {
         spec["undoWindow"] = json!(self.undo_window);
         spec["autoUndo"] = json!(self.auto_undo);
@@ -44,7 +44,7 @@ impl TermOptions {
         spec["availableFor"] = json!(self.available_for);
     }
 
-    /// Fills in the terms that were not given from `earlier`, except for a time that has passed.
+    /// Fills in the options that were not given from `earlier`, except for a time that has passed.
     pub(crate) fn or(self, earlier: PublishingOptions) -> PublishingOptions {
         PublishingOptions {
             undo_window: self.undo_window.or(earlier.undo_window),
@@ -63,8 +63,8 @@ impl TermOptions {
     }
 }
 
-impl From<TermOptions> for PublishingOptions {
-    fn from(options: TermOptions) -> Self {
+impl From<PublishingFlags> for PublishingOptions {
+    fn from(options: PublishingFlags) -> Self {
         Self {
             undo_window: options.undo_window,
             auto_undo: options.auto_undo,
@@ -77,16 +77,16 @@ impl From<TermOptions> for PublishingOptions {
     }
 }
 
-impl From<PublishingOptions> for TermOptions {
-    fn from(terms: PublishingOptions) -> Self {
+impl From<PublishingOptions> for PublishingFlags {
+    fn from(options: PublishingOptions) -> Self {
         Self {
-            undo_window: terms.undo_window,
-            auto_undo: terms.auto_undo,
-            publish_at: terms.publish_at,
-            urgent: terms.urgent,
-            expires_after: terms.expires_after,
-            standby: terms.standby,
-            available_for: terms.available_for,
+            undo_window: options.undo_window,
+            auto_undo: options.auto_undo,
+            publish_at: options.publish_at,
+            urgent: options.urgent,
+            expires_after: options.expires_after,
+            standby: options.standby,
+            available_for: options.available_for,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The safeguards of a namespace: its rollout stages, metric checks and health watch.
+//! The rollout settings of a namespace: its rollout stages, metric checks and health watch.
 //!
 //! The operator enforces them. The nodes keep a copy, so that weakening them needs a second admin like any other
 //! loosening. The copy is stored as JSON in a label, and `SettingsDocument` shows it as fields of the settings.
@@ -13,20 +13,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Number;
 
-pub use self::cache::SafeguardsCache;
+pub use self::cache::RolloutSettingsCache;
 pub use self::plan::{PlannedStage, RolloutPlan, RolloutScope};
 pub use self::readers::{PodCount, ReaderRules, ReaderStageRules};
-pub use self::validate::InvalidSafeguards;
-pub(crate) use self::validate::{UncheckedSafeguards, validate_label};
-pub use crate::compat::safeguards::*;
+pub use self::validate::InvalidRolloutSettings;
+pub(crate) use self::validate::{UncheckedRolloutSettings, validate_label};
 use crate::ids::Period;
 use crate::loosening::Loosening;
 use crate::stored_text::{self, StoredText};
 
-/// The cluster version from which the nodes record and govern safeguards.
-pub const SAFEGUARDS_MIN_CLUSTER_VERSION: u16 = 3;
+/// The cluster version from which the nodes record and govern rollout settings.
+pub const ROLLOUT_SETTINGS_MIN_CLUSTER_VERSION: u16 = 3;
 pub const SAFEGUARDS_LABEL: &str = "confman.io/safeguards";
-pub const MAX_SAFEGUARDS_BYTES: usize = 128 * 1024;
+pub const MAX_ROLLOUT_SETTINGS_BYTES: usize = 128 * 1024;
 /// The default soak time of a rollout stage. The operator lengthens it for workloads with slow liveness probes.
 pub const DEFAULT_SOAK: Period = Period::from_secs(120);
 /// The longest default soak time that the nodes assume, since they do not know the workloads' probes.
@@ -172,14 +171,14 @@ impl RolloutSettings {
         self.rollouts.is_empty() && self.watch.is_none() && self.rollout.is_none()
     }
 
-    /// Returns whether a governance stamp must cover these safeguards, which is the case if they have checks or a
+    /// Returns whether a governance stamp must cover these rollout settings, which is the case if they have checks or a
     /// watch. Stages alone are left out of the stamp's digest, so that stamps from before cluster version 3 stay valid.
     pub fn is_bound_by_stamp(&self) -> bool {
         let mut stages = self.rollouts.values().flat_map(|rollout| &rollout.stages);
         self.watch.is_some() || self.rollout.is_some() || stages.any(|stage| !stage.health.checks.is_empty())
     }
 
-    /// Returns whether `next` may replace these safeguards without a new stamp from an admin. It may if it is equal, or
+    /// Returns whether `next` may replace these rollout settings without a new stamp from an admin. It may if it is equal, or
     /// if it only adds the stages of an object from before cluster version 3.
     pub fn allows_unstamped_change(&self, next: &Self) -> bool {
         self == next || (self.is_empty() && !next.is_bound_by_stamp())
@@ -198,7 +197,7 @@ impl RolloutSettings {
         rollouts.chain(watch).max().unwrap_or(Period::ZERO)
     }
 
-    /// Lists the loosenings in replacing these safeguards with `next`.
+    /// Lists the loosenings in replacing these rollout settings with `next`.
     pub(crate) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
         let Self {
             rollouts,

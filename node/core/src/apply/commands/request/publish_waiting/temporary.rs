@@ -1,6 +1,6 @@
 //! The leader's timed steps for temporary changes. A step that fails is reported once, and tried again later.
 //!
-//! The leader proposes `PublishHeld` both to undo a published request whose `expiresAfter` has passed, and to check
+//! The leader proposes `PublishWaiting` both to undo a published request whose `expiresAfter` has passed, and to check
 //! whether an approved standby change could still be activated. No client waits for the result. So a refusal is stored
 //! in the request as its `failure`, with an audit event and a webhook each time that its text changes.
 
@@ -15,7 +15,7 @@ use crate::audit::AuditAction;
 use crate::ids::Period;
 use crate::outcome::Outcome;
 use crate::principal::Principal;
-use crate::proposal::PublishHeld;
+use crate::proposal::PublishWaiting;
 use crate::publish_request::{PublishRequest, UndoRecord};
 use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
@@ -27,7 +27,7 @@ pub(super) fn expire<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,
     lineage: &Lineage,
-    command: &PublishHeld,
+    command: &PublishWaiting,
 ) -> ApplyResult<StateUpdate, V> {
     let Some(end) = request.expires_at().filter(|end| *end <= context.time) else {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
@@ -73,7 +73,7 @@ pub(super) fn recheck_standby<V: StateView>(
     context: &Context<'_, V>,
     mut standby: PublishRequest,
     lineage: &Lineage,
-    command: &PublishHeld,
+    command: &PublishWaiting,
 ) -> ApplyResult<StateUpdate, V> {
     let mut journal = Journal::new(context);
     if let Some(end) = standby.available_until().filter(|end| *end <= context.time) {
@@ -92,7 +92,7 @@ pub(super) fn recheck_standby<V: StateView>(
 
 /// Runs `action` unless the leader has refused it. The inner error describes a rejection.
 fn attempt<T, V: StateView>(
-    command: &PublishHeld,
+    command: &PublishWaiting,
     action: impl FnOnce() -> ApplyResult<T, V>,
 ) -> ApplyResult<Result<T, StoredText>, V> {
     if let Some(refusal) = StoredText::comment_of(command) {

@@ -30,21 +30,21 @@ pub(crate) fn with_defaults(requested: PublishingOptions, lineage: &Lineage, has
     }
 }
 
-/// Rejects terms that the workflow or rollout of the first namespace of `lineage` cannot honour.
-pub(crate) fn check_terms(terms: PublishingOptions, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
-    check_temporary_terms(terms)?;
+/// Rejects options that the workflow or rollout of the first namespace of `lineage` cannot honour.
+pub(crate) fn check_options(options: PublishingOptions, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
+    check_temporary_options(options)?;
     let workflow = effective_workflow(iter_lineage(lineage));
     let longest = workflow.effective_max_undo_window();
-    if let Some(window) = terms.undo_window.filter(|window| *window > longest) {
+    if let Some(window) = options.undo_window.filter(|window| *window > longest) {
         let fix = if longest == Period::ZERO { "remove" } else { "shorten" };
         let detail = format!("{window} is longer than workflow.maxUndoWindow ({longest}); {fix} it");
         return Err(invalid_field("undoWindow", detail));
     }
-    if terms.auto_undo {
+    if options.auto_undo {
         let missing = || invalid_field("autoUndo", "it needs an undo window; set undoWindow, such as 1h");
-        check_window_outlasts_soak(terms.undo_window.ok_or_else(missing)?, lineage)?;
+        check_window_outlasts_soak(options.undo_window.ok_or_else(missing)?, lineage)?;
     }
-    let detail = match terms.publish_at {
+    let detail = match options.publish_at {
         Some(time) if time <= now => {
             format!("{time} is in the past; give a later time, or remove it to publish on approval")
         }
@@ -78,16 +78,20 @@ pub(crate) fn reject_hold(hold: Option<Hold<'_>>) -> Result<(), Rejection> {
     })
 }
 
-fn check_temporary_terms(terms: PublishingOptions) -> Result<(), Rejection> {
+fn check_temporary_options(options: PublishingOptions) -> Result<(), Rejection> {
     for (field, period, longest) in [
-        ("expiresAfter", terms.expires_after, PublishingOptions::MAX_EXPIRY),
-        ("availableFor", terms.available_for, PublishingOptions::MAX_AVAILABILITY),
+        ("expiresAfter", options.expires_after, PublishingOptions::MAX_EXPIRY),
+        (
+            "availableFor",
+            options.available_for,
+            PublishingOptions::MAX_AVAILABILITY,
+        ),
     ] {
         if let Some(period) = period.filter(|it| *it == Period::ZERO || *it > longest) {
             return Err(invalid_field(field, format!("{period} given; give 1s to {longest}")));
         }
     }
-    match (terms.standby, terms.publish_at, terms.available_for) {
+    match (options.standby, options.publish_at, options.available_for) {
         (Some(_), Some(_), _) => Err(invalid_field(
             "publishAt",
             "a standby change waits for its activation; remove it",

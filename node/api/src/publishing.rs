@@ -1,19 +1,18 @@
-//! The `with_terms!` macro, which adds a request's terms (such as `undoWindow` and `publishAt`) to every body that
+//! The `with_options!` macro, which adds a request's options (such as `undoWindow` and `publishAt`) to every body that
 //! has them.
 //!
-//! The terms are top-level members in JSON and public fields in Rust. With `#[serde(flatten)]` they would no longer be
-//! direct fields, and `deny_unknown_fields` would not work.
+//! The options are top-level members in JSON. With `#[serde(flatten)]`, `deny_unknown_fields` would not work.
 
-/// Declares a struct with a field for each term, and accessors that get and set the fields as one `PublishingOptions`.
+/// Declares a struct with a field for each option, and accessors that get and set the fields as one `PublishingOptions`.
 ///
-/// The leading `body:` (a request) or `view:` (a response) selects the field descriptions. Fields in `after_terms` are
-/// serialized after the terms.
-macro_rules! with_terms {
-    (body: $($item:tt)*) => { with_terms!(@declare is_body = true; $($item)*); };
-    (view: $($item:tt)*) => { with_terms!(@declare is_body = false; $($item)*); };
+/// The leading `body:` (a request) or `view:` (a response) selects the field descriptions. Fields in `after_options` are
+/// serialized after the options.
+macro_rules! with_options {
+    (body: $($item:tt)*) => { with_options!(@declare is_body = true; $($item)*); };
+    (view: $($item:tt)*) => { with_options!(@declare is_body = false; $($item)*); };
     (
         @declare is_body = $is_body:tt;
-        $(#[$($attribute:tt)*])* pub struct $name:ident { $($before:tt)* } $(after_terms { $($after:tt)* })?
+        $(#[$($attribute:tt)*])* pub struct $name:ident { $($before:tt)* } $(after_options { $($after:tt)* })?
     ) => {
         $(#[$($attribute)*])*
         pub struct $name {
@@ -65,19 +64,19 @@ macro_rules! with_terms {
 
         impl $name {
             /// Returns the undo and scheduling options.
-            pub fn terms(&self) -> PublishingOptions {
+            pub fn options(&self) -> PublishingOptions {
                 let Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, .. } = *self;
                 PublishingOptions { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for }
             }
 
             /// Replaces the undo and scheduling options.
             #[must_use]
-            pub fn with_terms(self, terms: PublishingOptions) -> Self {
-                let PublishingOptions { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = terms;
+            pub fn with_options(self, options: PublishingOptions) -> Self {
+                let PublishingOptions { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = options;
                 Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, ..self }
             }
         }
     };
 }
 
-pub(crate) use with_terms;
+pub(crate) use with_options;

@@ -51,14 +51,14 @@ impl PublishingOptions {
         self.undo_window.is_some() || self.expires_after.is_some()
     }
 
-    /// Returns whether no term is set, as in every request at cluster version 1.
+    /// Returns whether no option is set, as in every request at cluster version 1.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// The terms that are set, each with the cluster version that introduced it.
+    /// The options that are set, each with the cluster version that introduced it.
     pub(super) fn features(self) -> impl Iterator<Item = (u16, &'static str)> {
-        // No `..`, so that a new term does not compile until it has a row.
+        // No `..`, so that a new option does not compile until it has a row.
         let Self {
             undo_window,
             auto_undo,
@@ -85,7 +85,7 @@ impl PublishingOptions {
         self.publish_at.filter(|at| *at <= now)
     }
 
-    /// The terms with which a `ConfigSet` requests its values at `now`. Its manifest outlasts its `publishAt`, and must
+    /// The options with which a `ConfigSet` requests its values at `now`. Its manifest outlasts its `publishAt`, and must
     /// stay valid for a later edit, a revert or a rebuild.
     #[must_use]
     pub fn without_past_schedule(self, now: Timestamp) -> Self {
@@ -95,16 +95,17 @@ impl PublishingOptions {
         }
     }
 
-    /// Combines the `content` digest with these terms. Empty terms leave it unchanged.
+    /// Combines the `content` digest with these options. Empty options leave it unchanged.
     pub fn bind_to_digest(self, content: Digest) -> Digest {
         #[derive(Serialize)]
-        struct TermsDigestInput {
+        struct OptionsDigestInput {
             content: Digest,
-            terms: PublishingOptions,
+            #[serde(rename = "terms")]
+            options: PublishingOptions,
         }
         if self.is_empty() {
             return content;
         }
-        Digest::of_canonical(&TermsDigestInput { content, terms: self })
+        Digest::of_canonical(&OptionsDigestInput { content, options: self })
     }
 }
