@@ -11,15 +11,7 @@ export CARGO_TARGET_DIR ?= $(HOME)/.cache/confman/target
 export INSTA_UPDATE ?= no
 export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/confman/tools/bin:$(PATH):/usr/local/go/bin
 
-# These targets spend their time compiling, so they build without optimisation, as plain `cargo` does. The others run
-# long enough to gain from it. Both builds share the target directory.
-UNOPTIMISED_GOALS := run run-build demo demo-down install-plugin krew prepare build check lint lint-all verify fix generate \
-	plugin-output rustdoc check-macos test e2e test-tutorial
-ifneq ($(filter-out $(UNOPTIMISED_GOALS),$(MAKECMDGOALS)),)
-export CARGO_PROFILE_DEV_OPT_LEVEL ?= 1
-endif
-
-EVERYDAY_GOALS := help-all run demo demo-shell demo-down install-plugin build check lint fix test test-all
+EVERYDAY_GOALS := help-all run demo demo-shell demo-down install-plugin build check lint fix test-core test test-all
 
 # Always the whole workspace: building one crate alone would choose other features and build dependencies twice.
 BINARIES := $(CARGO_TARGET_DIR)/debug
@@ -91,10 +83,10 @@ build: ## Build all binaries
 	@$(STEP) "build" cargo build --workspace --locked
 
 .PHONY: check
-check: ## Quick check: Rust's formatting, clippy and the unit tests
+check: ## Quick check: Rust's formatting, clippy, the unit tests and the core's scenarios
 	@e2e/scripts/prepare node
 	@e2e/scripts/lint rust
-	@$(STEP) "unit tests" cargo test --workspace --locked --quiet --lib --bins
+	@e2e/scripts/test-suites scenarios unit
 
 .PHONY: lint
 lint: prepare ## Check formatting and run every linter, as CI does first
@@ -102,8 +94,7 @@ lint: prepare ## Check formatting and run every linter, as CI does first
 
 .PHONY: verify
 verify: lint ## Check format, lints, links, dependencies, imports and generated files; writes nothing
-	@$(STEP) "repository checks" cargo test --workspace --locked --quiet --test tidy
-	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
+	@$(STEP) "repository checks and generated files" e2e/scripts/test-suites tidy generated -- --quiet
 
 .PHONY: check-macos
 check-macos: ## Type-check the workspace and its tests for macOS on Apple silicon, from Linux or a Mac
@@ -126,8 +117,9 @@ fix: prepare ## Apply formatting and clippy's suggestions, and regenerate files
 	@$(MAKE) generate
 
 .PHONY: generate
-generate: prepare ## Regenerate the generated files (each is checked by a test named ...committed...)
-	@$(STEP) "generated files" env CONFMAN_WRITE_GENERATED=1 INSTA_UPDATE=always cargo test --workspace --quiet committed
+generate: prepare ## Regenerate the generated files (the suite `generated` checks them)
+	@cargo update --workspace --quiet
+	@$(STEP) "generated files" env CONFMAN_WRITE_GENERATED=1 INSTA_UPDATE=always e2e/scripts/test-suites generated -- --quiet
 	@$(STEP) "console" e2e/scripts/console build
 
 .PHONY: plugin-output
@@ -141,9 +133,13 @@ screenshot-canary: prepare build ## Take the README's screenshot of a canary aga
 
 ##@ Tests
 
+.PHONY: test-core
+test-core: ## Run the tests of the governance rules, without the random histories (FILTER=)
+	@e2e/scripts/test-suites scenarios -- $(FILTER)
+
 .PHONY: test
-test: ## Run the unit, core and store tests, and smoke tests of the nodes, operator, plugin and browser (needs no root)
-	@e2e/scripts/test quick
+test: ## Run the unit, core, store and smoke tests, without root; or only SUITES="node plugin" FILTER=audit::
+	@$(if $(SUITES)$(FILTER),e2e/scripts/test-suites $(SUITES) -- $(FILTER),e2e/scripts/test quick)
 
 .PHONY: test-all
 test-all: lint ## Run make lint, make test and make test-rest, as CI does
@@ -318,7 +314,7 @@ model-check: prepare ## Check a million random workflows (WORKFLOWS= SEED=) and 
 
 .PHONY: mutation-tests
 mutation-tests: prepare ## Mutation testing: apply each patch of e2e/mutations to a copy and expect its tests to fail (MUTATION= SEED=; chaos needs root)
-	@e2e/scripts/mutations run $(or $(MUTATION),$(MISTAKE))
+	@e2e/scripts/mutations run $(MUTATION)
 
 ##@ Interoperability
 
@@ -537,13 +533,3 @@ ci:
 	@.ci/run
 ci-container ci-suites ci-destinations ci-login ci-release:
 	@e2e/scripts/github-actions $(@:ci-%=%)
-
-# Aliases for the target names of earlier releases.
-.PHONY: proofs mistakes damage readers profile pgo-profile screens lint-all
-lint-all: lint
-proofs: model-check
-mistakes: mutation-tests
-damage: corruption
-readers: format-parsers
-profile pgo-profile: packaged-binaries
-screens: plugin-output
