@@ -73,8 +73,6 @@ pub struct Outline {
     pub(super) contents: BTreeMap<Place, Content>,
     source: Arc<Source>,
     groups: Groups,
-    /// The place of each node of `source`.
-    locations: Vec<Location>,
 }
 
 impl Outline {
@@ -240,11 +238,7 @@ impl Outline {
             }
             outline.add(node, location);
         }
-        Self {
-            source,
-            locations,
-            ..outline
-        }
+        Self { source, ..outline }
     }
 
     /// Records `node` at its place. The heading of a block adds its lines but no value, and the start of a document

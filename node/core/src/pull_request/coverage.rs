@@ -118,7 +118,7 @@ impl Baseline {
             return Some(stored_text::value_differs_from_branch(key));
         }
         if self.normalize(manifest.options).request != self.options {
-            return Some(stored_text::options_differ_from_branch());
+            return Some(stored_text::terms_differ_from_branch());
         }
         let deleted = self.changes.keys().find(|key| !self.values.contains_key(*key));
         deleted

@@ -55,7 +55,7 @@ sentences! {
         "a change of {key} was undone after this request was submitted, which overrules Git";
     no_longer_approved(difference: &StoredText) = "its pull requests no longer approve it: {difference}";
     value_differs_from_branch(key: &ConfigKey) = "{key} differs between the request and the files on the branch";
-    options_differ_from_branch() =
+    terms_differ_from_branch() =
         "undoWindow, autoUndo or publishAt differs between the request and the files on the branch, or urgent, \
          expiresAfter, standby or availableFor";
     branch_does_not_prune(key: &ConfigKey) = "the request deletes {key}, but the files on the branch do not set prune";

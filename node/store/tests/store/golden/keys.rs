@@ -43,6 +43,7 @@ pub(super) fn check(golden: &mut Golden) {
 fn declared_prefixes() -> BTreeSet<u8> {
     let digits = DECLARATIONS.lines().filter_map(|line| {
         let (_, value) = line
+            .trim_start_matches("pub(crate) ")
             .trim_start_matches("pub ")
             .strip_prefix("const ")?
             .split_once("= ")?;

@@ -203,16 +203,18 @@ async fn revert_names_the_edited_value_that_it_leaves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn revert_finds_line_that_has_moved() {
-    let good = properties("db.pool=50", "log.level=info");
+async fn revert_of_line_that_has_moved_is_a_conflict_at_its_new_place() {
     let (site, request) = publish_in_turn(
-        good.clone(),
+        properties("db.pool=50", "log.level=info"),
         properties("db.schema=recreate\ndb.pool=50", "log.level=info"),
         properties("db.pool=50", "log.level=info\ndb.schema=recreate"),
     )
     .await;
-    site.publish_body(PARENT, json!({"reverts": request["id"]})).await;
-    assert_serves(&site, &good).await;
+    let refusal = site.try_publish(PARENT, json!({"reverts": request["id"]})).await;
+    let conflicts = &refusal.expect_err("somebody must choose the lines")["conflicts"];
+    assert_eq!(field_values(conflicts, "key"), [PROPERTIES]);
+    let marked = "log.level=info\n<<<<<<< ours\ndb.schema=recreate\n=======\n>>>>>>> theirs";
+    assert_eq!(conflicts[0]["text"], properties("db.pool=50", marked)[PROPERTIES]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
