@@ -94,7 +94,7 @@ pub const STATE_FORMAT_KEY: &[u8] = &[0x01];
 pub const APPLIED_ROW_KEY: &[u8] = &[0x02];
 pub const CLUSTER_RECORD_KEY: &[u8] = &[0x03];
 pub const AUDIT_HEAD_KEY: &[u8] = &[0x04];
-pub(crate) const REWRITTEN_KEY: &[u8] = &[0x05];
+pub const REWRITTEN_KEY: &[u8] = &[0x05];
 pub(crate) const STAMP_KEYS_PREFIX: u8 = 0x10;
 pub(crate) const NONCES_PREFIX: u8 = 0x11;
 pub(crate) const NAMESPACES_PREFIX: u8 = 0x12;
@@ -409,7 +409,7 @@ pub fn audit_event_key(index: u64, seq: u32) -> Vec<u8> {
     Key::new(AUDIT_EVENTS_PREFIX).push_u64(index).push_u32(seq).build()
 }
 
-pub(crate) fn undo_beneath_index_key(index: u64, seq: u32) -> Vec<u8> {
+pub fn undo_beneath_index_key(index: u64, seq: u32) -> Vec<u8> {
     Key::new(UNDOS_BENEATH_PREFIX).push_u64(index).push_u32(seq).build()
 }
 

@@ -24,6 +24,7 @@ pub(super) fn check(golden: &mut Golden) {
     check("applied", keys::APPLIED_ROW_KEY);
     check("cluster", keys::CLUSTER_RECORD_KEY);
     check("audit-head", keys::AUDIT_HEAD_KEY);
+    check("rewritten", keys::REWRITTEN_KEY);
     for (name, key) in sample_keys() {
         check(name, &key);
     }
@@ -101,6 +102,7 @@ fn sample_keys() -> Vec<(&'static str, Vec<u8>)> {
         ("version", keys::version_key(&namespace, &key, 258)),
         ("audit-event", keys::audit_event_key(258, 3)),
         ("settings-record", keys::settings_record_key(258, 3)),
+        ("undo-beneath", keys::undo_beneath_index_key(258, 3)),
         ("audit-of-subtree", keys::audit_subtree_index_key(&namespace, 258, 3)),
     ]
 }
