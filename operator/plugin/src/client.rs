@@ -11,3 +11,4 @@ pub(crate) mod nodes;
 mod port_forward;
 mod proxy;
 pub(crate) mod user;
+pub(crate) mod version;

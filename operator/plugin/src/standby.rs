@@ -29,9 +29,6 @@ pub(crate) struct Standby {
     activation: Option<RequestId>,
     pub(crate) active_until: Option<Timestamp>,
     failure: Option<String>,
-    /// False with nodes before 0.5.0, which do not say what is active.
-    #[serde(skip)]
-    is_activity_known: bool,
 }
 
 impl Standby {
@@ -53,7 +50,6 @@ impl Standby {
             available_until: temporary.available_until,
             active_until: temporary.expires_at,
             failure: temporary.failure,
-            is_activity_known: temporary.is_active.is_some(),
         })
     }
 }
@@ -78,11 +74,8 @@ pub(crate) async fn list_approved(
 pub(crate) async fn list(nodes: &NodeConnection, namespace: Option<NamespacePath>) -> Result<Vec<Standby>, Failure> {
     let mut all = list_approved(nodes, namespace.clone()).await?;
     let within = namespace.as_ref();
-    let activations = match collect_pages(async |paging| nodes.client.list_activations(within, &paging).await).await {
-        Ok(items) => items,
-        Err(error) if error.problem().is_some_and(|problem| problem.status == 400) => Vec::new(),
-        Err(error) => return Err(nodes.to_failure("list the activations", &error)),
-    };
+    let activations = collect_pages(async |paging| nodes.client.list_activations(within, &paging).await).await;
+    let activations = activations.map_err(|error| nodes.to_failure("list the activations", &error))?;
     // An activation whose standby change was replaced or withdrawn gets its own row, since it may have other keys.
     for active in activations.into_iter().filter_map(Standby::from_item) {
         if let Some(standby) = all.iter_mut().find(|standby| standby.id == active.id) {
@@ -95,7 +88,7 @@ pub(crate) async fn list(nodes: &NodeConnection, namespace: Option<NamespacePath
     Ok(all)
 }
 
-/// Like [`list`], with the keys of change sets. It asks nodes before 0.5.0 for each last activation.
+/// Like [`list`], with the keys of change sets.
 pub(crate) async fn list_with_details(
     nodes: &NodeConnection,
     namespace: Option<NamespacePath>,
@@ -105,16 +98,6 @@ pub(crate) async fn list_with_details(
         if standby.keys.is_empty() {
             let request = get_request(nodes, standby.id.as_str()).await?;
             standby.keys = request.changes.into_iter().map(|change| change.key).collect();
-        }
-        let Some(id) = standby.activation.as_ref().filter(|_| !standby.is_activity_known) else {
-            continue;
-        };
-        let found = nodes.client.get_publish_request(id).await;
-        let found = found.map_err(|error| nodes.to_failure(&format!("read request {id}"), &error))?;
-        if let Some(running) = found.filter(|it| it.undone.is_none()).and_then(|it| it.temporary) {
-            let is_running = |end: &Timestamp| *end > crate::change::publishing::now() || running.failure.is_some();
-            standby.active_until = running.expires_at.filter(is_running);
-            standby.failure = running.failure.or(standby.failure.take());
         }
     }
     Ok(all)

@@ -1,7 +1,5 @@
 //! A cluster of one node with the config namespace `/teams/payments`, declared and governed through Kubernetes.
 
-use std::path::PathBuf;
-
 use confman_api::digest::Digest;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use confman_operator_testing::api::ApiExt as _;
@@ -31,21 +29,16 @@ impl Cluster {
     }
 
     pub(crate) async fn with_identity(identity: Value) -> Self {
-        Self::with_node_binary(identity, None).await
-    }
-
-    /// Like `with_identity`, optionally with another build of `confman-node`.
-    pub(crate) async fn with_node_binary(identity: Value, binary: Option<PathBuf>) -> Self {
-        Box::pin(Self::start(identity, Value::Null, None, binary)).await
+        Box::pin(Self::start(identity, Value::Null, None)).await
     }
 
     pub(crate) async fn with_defaults(defaults: Value) -> Self {
-        Box::pin(Self::start(Value::Null, defaults, None, None)).await
+        Box::pin(Self::start(Value::Null, defaults, None)).await
     }
 
     /// Starts a cluster whose Secret `sealing` has the encryption `keys`.
     pub(crate) async fn with_encryption_keys(keys: &str) -> Self {
-        Box::pin(Self::start(Value::Null, Value::Null, Some(keys), None)).await
+        Box::pin(Self::start(Value::Null, Value::Null, Some(keys))).await
     }
 
     /// Starts a cluster that the user `owner` runs alone. It has no config namespace.
@@ -64,7 +57,7 @@ impl Cluster {
 
     /// Like `starting_for`, with the governance in `spec`.
     pub(crate) async fn starting_with(mut spec: Value) -> Self {
-        let (world, nodes) = (World::empty().await, LocalNodes::with_binary(1, None));
+        let (world, nodes) = (World::empty().await, LocalNodes::new(1));
         let operator = world.run_operator(&nodes, true).await;
         spec["replicas"] = json!(1);
         spec["image"] = json!("localhost/confman-node:dev");
@@ -101,23 +94,18 @@ impl Cluster {
         Terminal::new(&self.world.namespace, self.nodes.http_url(0))
     }
 
-    pub(crate) async fn start(
-        identity: Value,
-        defaults: Value,
-        encryption_keys: Option<&str>,
-        binary: Option<PathBuf>,
-    ) -> Self {
+    pub(crate) async fn start(identity: Value, defaults: Value, encryption_keys: Option<&str>) -> Self {
         let spec =
             json!({"rootAdmins": ["user:platform", "user:bob", "key:ops"], "identity": identity, "defaults": defaults});
-        Box::pin(Self::with_spec(spec, encryption_keys, binary)).await
+        Box::pin(Self::with_spec(spec, encryption_keys)).await
     }
 
     /// Starts a cluster whose governance is in `spec`. It must make `user:platform` a root admin.
-    pub(crate) async fn with_spec(mut spec: Value, encryption_keys: Option<&str>, binary: Option<PathBuf>) -> Self {
+    pub(crate) async fn with_spec(mut spec: Value, encryption_keys: Option<&str>) -> Self {
         let world = World::empty().await;
         world.bind_role("confman-view", &["ada", "bob"]).await;
         world.bind_role("confman-governor", &["bob"]).await;
-        let nodes = LocalNodes::with_binary(1, binary);
+        let nodes = LocalNodes::new(1);
         // The test setup exempts some Kubernetes namespaces from admission, so the operator must skip its installation
         // check.
         let operator = world.run_operator(&nodes, true).await;

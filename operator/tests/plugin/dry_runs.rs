@@ -106,7 +106,7 @@ fn assert_new_sensitive_key_stays_hidden(terminal: &Terminal, direct: &str) {
 async fn dry_run_exits_as_the_real_command() {
     let defaults = json!({"workflow": {"requireApproval": false, "channels": ["kubernetes", "http"]}});
     let keys = "only:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n";
-    let cluster = Box::pin(Cluster::start(json!(null), defaults, Some(keys), None)).await;
+    let cluster = Box::pin(Cluster::start(json!(null), defaults, Some(keys))).await;
     let terminal = cluster.terminal();
     Box::pin(prepare(&cluster, &terminal)).await;
 

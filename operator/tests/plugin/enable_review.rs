@@ -159,17 +159,13 @@ async fn misspelt_admin_is_corrected_and_review_turns_on_with_the_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn patch_by_the_released_plugin_turns_review_on_at_once() {
+async fn verification_counts_unreviewed_requests_exactly_only_for_the_whole_log() {
     let cluster = start_owned_shop().await;
-    let patch = r#"kubectl --context platform patch confmancluster demo --field-manager kubectl-confman --type merge \
-        -p '{"spec": {"rootAdmins": ["user:dan"]}}'"#;
     let terminal = &cluster.terminal();
-    assert_shows(&terminal.capture(patch), 0, &["patched"]);
-    eventually("review is on", async || {
-        let status = as_owner(terminal, "status", 0, &[]);
-        ensure(!status.contains("Review is"), status)
-    })
-    .await;
+    as_owner(terminal, "submit shop/limit 1 --expires-after 1h", 0, &["published"]);
+    let whole = [", 0 of them not shown", "Requests published without review: 1."];
+    as_owner(terminal, "audit / --verify", 0, &whole);
+    as_owner(terminal, "audit /shop/ --verify", 0, &["without review: at least 1"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -219,7 +219,7 @@ async fn one_recipe_approves_repeats_and_rejects_requests() {
 /// Has three changes of `object` reviewed. `grant` gives the spec that makes a subject an admin of `path`.
 async fn review_successive_changes(object: &str, path: &str, settled: &str, grant: fn(&str) -> Value) {
     let admins = json!({"rootAdmins": ["user:platform", "user:bob", "user:cleo", "key:ops"]});
-    let cluster = Box::pin(Cluster::with_spec(admins, None, None)).await;
+    let cluster = Box::pin(Cluster::with_spec(admins, None)).await;
     let kubectl = Kubectl(cluster.terminal());
     kubectl.run(
         "admin",

@@ -154,7 +154,7 @@ fn key_change(
     })
 }
 
-/// Returns the request that `plan` takes back, if the nodes can record that.
+/// Returns the request that `plan` takes back, if any.
 pub(crate) fn planned_revert(plan: &PublishRequestView) -> Option<RequestId> {
     plan.review.as_ref()?.reverts.clone()
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman_api::client::{ClientError, KeyFilter};
+use confman_api::client::KeyFilter;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::ConfigValue;
@@ -72,17 +72,10 @@ impl EffectiveView {
     /// A failed value stays, since a request must replace it, and has its `failure`.
     pub(crate) async fn into_permanent(mut self) -> Result<Self, Failure> {
         let (nodes, path) = (&self.nodes, &self.path);
-        let mut listed =
+        let listed =
             collect_pages(async |paging| nodes.client.list_values_with_failures(path, false, &paging).await).await;
-        if listed.as_ref().is_err_and(is_from_older_node) {
-            listed = collect_pages(async |paging| nodes.client.list_permanent_values(path, &paging).await).await;
-        }
-        let permanent: BTreeMap<_, _> = match listed {
-            Ok(values) => values.into_iter().map(|value| (value.key.clone(), value)).collect(),
-            // Nodes before 0.5 have only the live values.
-            Err(error) if is_from_older_node(&error) => return Ok(self),
-            Err(error) => return Err(nodes.to_failure(&format!("read {path}"), &error)),
-        };
+        let listed = listed.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
+        let permanent: BTreeMap<_, _> = listed.into_iter().map(|value| (value.key.clone(), value)).collect();
         let source = |value: &EffectiveValueView| (value.origin.clone(), value.version);
         let mut temporary = BTreeMap::new();
         for key in self.values.keys().chain(permanent.keys()) {
@@ -97,12 +90,7 @@ impl EffectiveView {
 
     /// Returns the keys that have a temporary change, after [`Self::into_permanent`].
     pub(crate) fn temporary_keys(&self) -> Vec<ConfigKey> {
-        let expiring = self.values.values().filter(|value| value.expires_at.is_some());
-        self.temporary
-            .keys()
-            .chain(expiring.map(|value| &value.key))
-            .cloned()
-            .collect()
+        self.temporary.keys().cloned().collect()
     }
 
     /// Names the keys that have a temporary change, on standard error.
@@ -111,12 +99,6 @@ impl EffectiveView {
             let keys = sanitize(&shown_keys(self.temporary.keys()));
             print_notice(&format!(
                 "note: using the permanent values, without the temporary changes of {keys}"
-            ));
-        }
-        for value in self.values.values().filter(|value| value.expires_at.is_some()) {
-            let key = sanitize(&value.key.shown());
-            print_notice(&format!(
-                "warning: {key} is temporary, and nodes before 0.5 cannot show its permanent value"
             ));
         }
     }
@@ -217,11 +199,6 @@ impl EffectiveView {
         let changes: Vec<Value> = changes.iter().map(change).collect();
         request_args.build_request(json!({"namespaceRef": {"name": object}, "changes": changes}))
     }
-}
-
-/// Returns whether a listing was refused because the node does not know one of its parameters.
-pub(crate) fn is_from_older_node(error: &ClientError) -> bool {
-    error.problem().is_some_and(|problem| problem.status == 400)
 }
 
 /// Returns a line to append to an error message if the `ConfigNamespace` is not ready.

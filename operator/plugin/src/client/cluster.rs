@@ -7,12 +7,36 @@ use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 
 use crate::client::connection::Connection;
+use crate::client::version;
 use crate::failure::{Failure, FailureKind, kube_failure};
 
 impl Connection {
+    /// Like [`Self::find_cluster`], but fails if the cluster is too old.
+    pub(crate) async fn select_cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
+        let cluster = Box::pin(self.find_cluster(reference)).await?;
+        version::check_object(&cluster)?;
+        Ok(cluster)
+    }
+
+    /// Fails if the cluster is too old, for a command that would otherwise write an object and wait for the operator in
+    /// vain. Such a command needs no right to read the cluster, so one that cannot be read passes.
+    pub(crate) async fn check_version(&self, reference: &ClusterRef) -> Result<(), Failure> {
+        let found = Box::pin(self.find_cluster(Some(reference))).await;
+        found.map_or(Ok(()), |cluster| version::check_object(&cluster))
+    }
+
+    /// Like [`Self::check_version`], for the cluster of the `ConfigNamespace` called `name`.
+    pub(crate) async fn check_version_for(&self, name: &str) -> Result<(), Failure> {
+        let Ok(namespace) = Box::pin(self.get_config_namespace(name)).await else {
+            return Ok(());
+        };
+        let reference = namespace.spec.cluster_ref;
+        self.check_version(&reference).await
+    }
+
     /// Returns the cluster named by `--confman`, else by `reference`. Without either, picks the only cluster in this
     /// Kubernetes namespace, else the only one that its config namespaces refer to, else the only one visible anywhere.
-    pub(crate) async fn select_cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
+    pub(crate) async fn find_cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
         let named = self.named_cluster();
         if let Some(ClusterRef { name, namespace }) = named.as_ref().or(reference) {
             return self

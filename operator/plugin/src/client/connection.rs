@@ -189,11 +189,8 @@ impl Connection {
     /// Lists the requests to which something can still happen, and leaves out the archived ones.
     pub(crate) async fn list_active_requests(&self) -> Result<Vec<PublishRequest>, Failure> {
         let params = ListParams::default().fields(UNARCHIVED_REQUESTS);
-        match self.list_pages(params, usize::MAX).await {
-            // The CRD of an earlier release has no such field.
-            Err(kube::Error::Api(status)) if status.code == 400 => self.list().await,
-            listed => listed.map_err(|error| self.list_failure::<PublishRequest>(&error)),
-        }
+        let listed = self.list_pages(params, usize::MAX).await;
+        listed.map_err(|error| self.list_failure::<PublishRequest>(&error))
     }
 
     /// Lists one page of requests, for when examples are enough.

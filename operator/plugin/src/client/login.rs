@@ -24,10 +24,6 @@ use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 
-/// Error message for nodes that predate Kubernetes logins.
-pub(crate) const OLD_NODES_MESSAGE: &str =
-    "the nodes are too old for Kubernetes logins.\nAsk an admin to upgrade them: set spec.image of the ConfmanCluster";
-
 /// Obtains and caches Kubernetes logins for one user and one cluster.
 pub(crate) struct KubernetesLoginProvider {
     client: Client,
@@ -40,12 +36,6 @@ pub(crate) struct KubernetesLoginProvider {
 
 /// Returns a session for the user that the API server currently authenticates, reusing a cached login if possible.
 pub(crate) async fn open_session(connection: &Connection, cluster: &ConfmanCluster) -> Result<Session, Failure> {
-    let members = cluster.status.iter().flat_map(|status| &status.members);
-    let mut versions = members.filter_map(|member| member.version.as_deref()).peekable();
-    // Nodes of release 0.1 do not support these logins, and would count each attempt as a failed login.
-    if versions.peek().is_some() && versions.all(|version| version.starts_with("0.1.")) {
-        return Err(FailureKind::Rejected.with_message(OLD_NODES_MESSAGE));
-    }
     // Look up the user every time: one kubeconfig entry can map to different users, as with `AWS_PROFILE`.
     let user = KubernetesUser::current(connection).await?;
     let provider = KubernetesLoginProvider::new(connection, cluster, &user);
@@ -175,7 +165,7 @@ pub(crate) fn login_failure(error: &kube::Error) -> Failure {
         ),
         403 if message.contains(r#"resource "confmanlogins"#) => FailureKind::Rejected.with_message(format!(
             "{message}.\nAsk for the role confman-view in your Kubernetes namespace. If it was granted just now, try \
-             again in a minute; otherwise the chart confman needs upgrading"
+             again in a minute"
         )),
         code if code >= 500 || message.contains("ValidatingAdmissionPolicy") => admission_failure(message),
         _ => kube_failure(what, error),

@@ -10,7 +10,6 @@ use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::Rejection;
 use confman_api::limits;
 use confman_api::listing::{Page, Paging};
-use confman_api::login::PROBLEM_FIELD;
 use confman_api::principal::Principal;
 use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
@@ -26,7 +25,7 @@ use tokio_rustls::rustls::pki_types::ServerName;
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::proxy::{self, Proxies};
-use crate::client::{credential, login, port_forward};
+use crate::client::{credential, login, port_forward, version};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, scoped_context};
@@ -70,6 +69,7 @@ impl NodeConnection {
         cluster: &ConfmanCluster,
         location: Option<&ConfigLocation>,
     ) -> Result<Self, Failure> {
+        version::check_object(cluster)?;
         let (client, port_forward) = Box::pin(open_client(connection, cluster)).await?;
         let nodes = Self {
             client,
@@ -218,7 +218,7 @@ impl NodeConnection {
                 } else {
                     FailureKind::Rejected
                 };
-                kind.with_message(format!("cannot {action}: {}", self.unauthorized_advice(error, &detail)))
+                kind.with_message(format!("cannot {action}: {}", self.unauthorized_advice(&detail)))
             }
             // The nodes put their own advice after a semicolon.
             Some(404) if detail.contains("; ") => {
@@ -254,19 +254,17 @@ impl NodeConnection {
     }
 
     /// Returns advice for a 401 response, according to the credential in use.
-    fn unauthorized_advice(&self, error: &ClientError, detail: &str) -> String {
+    fn unauthorized_advice(&self, detail: &str) -> String {
         let cluster = &self.cluster;
-        let field = error.problem().and_then(|problem| problem.field.as_deref());
         match self.credential {
             Credential::Anonymous => format!(
                 "{}.\nUntil then, set CONFMAN_API_KEY to an API key of {cluster}, or CONFMAN_TOKEN to a token that it accepts",
                 self.login_failure.as_ref().map_or(detail, |why| why.message.as_str())
             ),
-            Credential::Kubernetes(_) if field == Some(PROBLEM_FIELD) => format!(
+            Credential::Kubernetes(_) => format!(
                 "the nodes of {cluster} refuse your Kubernetes login: {detail}.\nCheck the conditions of the ConfmanCluster and the \
                  clocks of its nodes"
             ),
-            Credential::Kubernetes(_) => login::OLD_NODES_MESSAGE.to_owned(),
             Credential::ApiKey(_) => format!(
                 "the nodes of {cluster} refuse the API key of --api-key or CONFMAN_API_KEY: {detail}.\nIt may have been revoked, or \
                  be of another cluster"

@@ -122,7 +122,7 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         };
         format!("{name} has ended in {namespace}; {again}.\n")
     } else {
-        // From cluster version 5, an earlier activation can outlast this one. A failed read must not hide the success.
+        // An earlier activation can outlast this one. A failed read must not hide the success.
         let current = Box::pin(standby::list(&nodes, Some(namespace.clone())))
             .await
             .unwrap_or_default();

@@ -243,28 +243,13 @@ fn describe_request(item: &ActivityView) -> Option<String> {
 }
 
 fn describe_reason(item: &ActivityView) -> Option<String> {
-    rollout_step(item).or_else(|| item.reason.clone())
-}
-
-/// Describes the move of a rollout, which the audit log records as an update of its namespace.
-fn rollout_step(item: &ActivityView) -> Option<String> {
-    item.rollout_step.clone().or_else(|| legacy_rollout_step(item))
-}
-
-/// Nodes before 0.6 send only the comment of the audit event.
-fn legacy_rollout_step(item: &ActivityView) -> Option<String> {
-    let step = item.reason.as_deref()?.strip_prefix("rollout: ")?;
-    let is_move = item.keys.is_empty() && item.settings.is_none() && item.request.is_none();
-    is_move.then(|| match step.strip_prefix("holding back ") {
-        Some(changes) => format!("withheld {changes}"),
-        None => step.to_owned(),
-    })
+    item.rollout_step.clone().or_else(|| item.reason.clone())
 }
 
 /// Returns each path that `item` changes, with how it changes.
 fn describe_places(item: &ActivityView, is_wide: bool) -> Vec<(String, String)> {
     if item.keys.is_empty() {
-        let label = if rollout_step(item).is_some() {
+        let label = if item.rollout_step.is_some() {
             "(rollout)".to_owned()
         } else {
             settings::summarize(item.settings.as_ref())

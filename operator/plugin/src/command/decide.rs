@@ -209,6 +209,7 @@ async fn check_object(
     namespace: &ConfigNamespace,
     input: &DecisionInput<'_>,
 ) -> Result<(), Failure> {
+    connection.check_version(&namespace.spec.cluster_ref).await?;
     let name = object.name_any();
     let unknown_content = Box::pin(unknown::in_object(connection, &name)).await?;
     input.check_showable(&name, &unknown_content)?;

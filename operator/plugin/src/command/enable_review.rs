@@ -16,7 +16,6 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use confman_api::access::Role;
-use confman_api::cluster_version::Feature;
 use confman_api::ids::NamespacePath;
 use confman_api::principal::Principal;
 use confman_crds::ConfmanCluster;
@@ -32,7 +31,7 @@ use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
 use crate::objects::held::list_all_namespaces;
 use crate::objects::ownership::is_review_off;
-use crate::output::{confirm, print_notice, write};
+use crate::output::{print_notice, write};
 use crate::request::outcome::{TimeoutArgs, WaitStep, watch_until};
 
 /// A write conflicts whenever the operator updates the cluster's status.
@@ -125,13 +124,8 @@ async fn turn_on(
     args: &EnableReview,
 ) -> Result<ConfmanCluster, Failure> {
     let name = desired.name_any();
-    // Older nodes do not wait for the new admins.
-    let version = desired.status.as_ref().and_then(|status| status.cluster_version);
-    let is_immediate = args.yes || version.is_some_and(|version| version < i32::from(Feature::ProvenAdmins.version()));
+    let is_immediate = args.yes;
     print_notice(&report::render_plan(desired, teams, is_immediate));
-    if is_immediate && !args.yes && !confirm("Turn review on, for good?", "Check the names above, then add --yes")? {
-        return Err(FailureKind::Rejected.with_message("nothing was changed, and review is still off"));
-    }
     Box::pin(write_admins(home, desired, teams, is_immediate)).await?;
 
     let generation = home.get::<ConfmanCluster>(&name).await?.metadata.generation;

@@ -67,6 +67,9 @@ pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure
         Some((nodes, request)) => FoundRequest::OnNodes(nodes, Box::new(request.clone())),
         None => backend.find_request(name).await?,
     };
+    if let FoundRequest::Object(connection, object) = &found {
+        connection.check_version_for(&object.spec.namespace_ref.name).await?;
+    }
     // `waits` says what a published change still waits for in its rollout. `way_out` is advice for a request that
     // awaits review although its namespace requires no approval.
     let (mut explanation, waits, way_out) = match found {

@@ -71,7 +71,8 @@ pub(crate) async fn unfreeze(options: &Options, args: &NamespaceArgs) -> Result<
 async fn set(options: &Options, args: &NamespaceArgs, wanted: Option<&Freeze>) -> Result<(), Failure> {
     let backend = Backend::select(options, Target::Location(&args.name)).await?;
     let location = backend.locate(Some(&args.name)).await?;
-    if let (Some(connection), Some((name, _)), None) = (backend.kubernetes(), &location.object, &location.key) {
+    if let (Some(connection), Some((name, cluster)), None) = (backend.kubernetes(), &location.object, &location.key) {
+        connection.check_version(cluster).await?;
         Box::pin(set_in_object(connection, name, args.wait, wanted)).await?;
     } else {
         let nodes = backend.nodes(Some(&location)).await?;

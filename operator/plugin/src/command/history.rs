@@ -6,7 +6,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::audit::{AuditAction, AuditEventView};
 use confman_api::client::{AuditOrder, AuditQuery, ClientError};
 use confman_api::history::VersionView;
-use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::listing::Page;
 use confman_api::names::{actor_name, request_name};
 use confman_api::principal::Principal;
@@ -91,14 +91,11 @@ async fn print_versions(options: &Options, backend: &Backend, path: &str, has_di
         return output.print(&json!({"items": versions}), String::new);
     }
 
-    let requesters = find_requesters(&nodes, &location.namespace, key, &versions).await;
-    let requesters =
-        requesters.map_err(|error| nodes.to_failure(&format!("read the requesters of {}", location.path()), &error))?;
     let links = find_pull_requests(&nodes, &location.namespace).await;
     let links =
         links.map_err(|error| nodes.to_failure(&format!("read the pull requests of {}", location.path()), &error))?;
 
-    write(&format_table(&versions, &requesters, &links, output.is_wide()))?;
+    write(&format_table(&versions, &links, output.is_wide()))?;
     if has_diffs {
         for version in &versions {
             let diff = render_diff(version, &versions);
@@ -169,49 +166,6 @@ async fn find_pull_requests(
     Ok(links)
 }
 
-/// Looks up in the audit log who submitted the request behind each of `versions`, for nodes before 0.4.
-async fn find_requesters(
-    nodes: &NodeConnection,
-    namespace: &NamespacePath,
-    key: &ConfigKey,
-    versions: &[VersionView],
-) -> Result<BTreeMap<RequestId, Principal>, ClientError> {
-    if versions.iter().all(|version| version.author.is_some()) {
-        return Ok(BTreeMap::new());
-    }
-    let by_key = AuditQuery {
-        key: Some(key.clone()),
-        ..AuditQuery::default()
-    };
-    let mut requesters = query_submitters(nodes, namespace, by_key).await?;
-    // The submission event of a change set has no key, so query those by request ID.
-    for request in versions.iter().filter_map(|version| version.request_id.as_ref()) {
-        if !requesters.contains_key(request) {
-            let by_request = AuditQuery {
-                request: Some(request.clone()),
-                ..AuditQuery::default()
-            };
-            requesters.extend(query_submitters(nodes, namespace, by_request).await?);
-        }
-    }
-    Ok(requesters)
-}
-
-async fn query_submitters(
-    nodes: &NodeConnection,
-    namespace: &NamespacePath,
-    query: AuditQuery,
-) -> Result<BTreeMap<RequestId, Principal>, ClientError> {
-    let submitted = AuditQuery {
-        action: Some(AuditAction::RequestSubmitted),
-        ..query
-    };
-    let events = query_events(nodes, namespace, &submitted).await?.into_iter();
-    Ok(events
-        .filter_map(|AuditEventView(event)| Some((event.workflow?.request_id, event.actor.principal)))
-        .collect())
-}
-
 async fn query_events(
     nodes: &NodeConnection,
     namespace: &NamespacePath,
@@ -249,12 +203,7 @@ fn number_cell(version: &VersionView, versions: &[VersionView]) -> Cell {
     }
 }
 
-fn format_table(
-    versions: &[VersionView],
-    requesters: &BTreeMap<RequestId, Principal>,
-    links: &BTreeMap<RequestId, Vec<String>>,
-    wide: bool,
-) -> String {
+fn format_table(versions: &[VersionView], links: &BTreeMap<RequestId, Vec<String>>, wide: bool) -> String {
     let links_of = |version: &VersionView| links.get(version.request_id.as_ref()?);
     let mut headings = vec!["VERSION", "VALUE", "PUBLISHED", "REQUESTED BY", "APPROVED BY"];
     let has_expiry = versions.iter().any(|version| version.expires_at.is_some());
@@ -277,15 +226,12 @@ fn format_table(
         } else {
             comma_separated(&version.approvers)
         };
-        // A version without a request was written directly, so show its writer.
-        let request = version.request_id.as_ref();
-        let requester = request.map_or(Some(&version.published_by), |request| requesters.get(request));
 
         let mut row: Vec<Cell> = vec![
             number_cell(version, versions),
             value.into(),
             version.published_at.to_string().into(),
-            Cell::optional(version.author.as_ref().or(requester).map(actor_name)),
+            Cell::optional(version.author.as_ref().map(actor_name)),
             approvers.into(),
         ];
         row.extend(has_expiry.then(|| Cell::optional(version.expires_at)));
@@ -295,6 +241,7 @@ fn format_table(
             .map(|it| excerpt(it, if wide { 2048 } else { 60 }));
         row.extend(has_reason.then(|| Cell::optional(reason)));
         if wide {
+            let request = version.request_id.as_ref();
             let name = request.map(|id| request_name(id, version.request_name.as_deref()));
             row.extend([Cell::optional(name), Cell::optional(version.digest)]);
         }

@@ -101,7 +101,7 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
         }
     }
 
-    if choose_deploys(connection, &state, &plan.undecided_maps)? {
+    if choose_deploys(connection, &plan.undecided_maps)? {
         input.args.accept_deploys = Some(true);
         plan = planner::plan(&input, &state)?;
     }
@@ -137,7 +137,7 @@ fn is_interactive(connection: &Connection) -> bool {
 }
 
 /// Asks at a terminal whether deploys may change `config_maps`. Elsewhere it only warns that they cannot.
-fn choose_deploys(connection: &Connection, state: &observe::State, config_maps: &[String]) -> Result<bool, Failure> {
+fn choose_deploys(connection: &Connection, config_maps: &[String]) -> Result<bool, Failure> {
     if config_maps.is_empty() {
         return Ok(false);
     }
@@ -147,7 +147,7 @@ fn choose_deploys(connection: &Connection, state: &observe::State, config_maps: 
          --accept-deploys=false keeps the review, without this warning",
         comma_separated(config_maps)
     )));
-    if !is_interactive(connection) || !adopt::can_accept_deploys(state) {
+    if !is_interactive(connection) {
         return Ok(false);
     }
     confirm("Accept deploys?", "Pass --accept-deploys or --accept-deploys=false")

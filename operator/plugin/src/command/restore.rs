@@ -6,7 +6,6 @@ use confman_api::change_set::ChangeSetBody;
 use confman_api::ids::{NamespacePath, RequestId, Timestamp};
 use confman_api::internal::Rejection;
 use confman_api::publish_request::PublishRequestView;
-use confman_api::warning::Warning;
 use kube::ResourceExt as _;
 use tokio::time::timeout;
 
@@ -14,7 +13,7 @@ use super::submit::ChangeSetArgs;
 use crate::backend::lookup::FoundRequest;
 use crate::backend::{Backend, Target, parse_namespace};
 use crate::change::editor::Editor;
-use crate::change::proposal::{Proposal, planned_revert};
+use crate::change::proposal::Proposal;
 use crate::change::publishing::parse_past_time;
 use crate::change::value::RequestArgs;
 use crate::client::connection::Options;
@@ -116,12 +115,6 @@ async fn submit_revert(
         backend.dry_run(nodes, &proposal, &request_args, wait).await?;
         print_notice("This was a dry run; nothing was submitted");
         return options.output.print(&plan, String::new);
-    }
-    if planned_revert(&plan).is_none() {
-        // Before cluster version 7, only the plan knows what it reverts.
-        let mut leftovers = plan.warnings.clone();
-        leftovers.retain(|warning| warning.code == Warning::NOT_REVERTED);
-        warnings::print_all(&warnings::from_response(&leftovers));
     }
     backend.submit(options, &proposal, &request_args, wait).await
 }

@@ -89,6 +89,10 @@ async fn resubmit_request(options: &Options, name: &str) -> Result<(), Failure> 
 /// Annotates the `ConfigSet`, which makes the caller its editor, and waits for the cluster's response.
 async fn resubmit_config_set(connection: &Connection, name: &str, wait: TimeoutArgs) -> Result<(), Failure> {
     let last = Box::pin(find_last_request(connection, name)).await;
+    if last.is_none() {
+        let namespace = Box::pin(connection.get::<ConfigSet>(name)).await?.spec.namespace_ref;
+        connection.check_version_for(&namespace.name).await?;
+    }
     if let Some(keys) = last.as_ref().and_then(|(_, request)| erased_keys(request)) {
         return Err(FailureKind::Rejected.with_message(format!(
             "the spec of {name} has values that were erased, and would store them again: {}.\nChange or remove them \

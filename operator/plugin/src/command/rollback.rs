@@ -41,6 +41,8 @@ pub(crate) async fn run(options: &Options, args: &Rollback) -> Result<(), Failur
             && let Some(diff) = Box::pin(preview(backend, &location, &proposal, &args.request)).await
         {
             print_notice(colorize_diff(&diff.text).trim_end());
+        } else if let (Some(connection), Some(cluster)) = (backend.kubernetes(), location.cluster()) {
+            connection.check_version(cluster).await?;
         }
         backend.submit(options, &proposal, &args.request, args.wait).await
     };

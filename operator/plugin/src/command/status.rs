@@ -27,6 +27,7 @@ use crate::client::cluster::refers_to;
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
+use crate::client::version;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::held::{self, Hold};
 use crate::objects::{conditions, deploys, ownership};
@@ -87,12 +88,14 @@ pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
 async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
     let namespaces = connection.list::<ConfigNamespace>().await?;
     let objects = if connection.options.confman.is_some() {
-        vec![connection.select_cluster(None).await?]
+        vec![connection.find_cluster(None).await?]
     } else {
         let mut here = connection.list::<ConfmanCluster>().await?;
         here.extend(connection.fetch_external_clusters(&namespaces).await);
         here
     };
+    // A cluster that is too old is shown as its objects describe it, and then fails the command.
+    let version_check = objects.iter().try_for_each(version::check_object);
     let mut clusters = Vec::new();
     for object in objects {
         let (nodes, note) = match fetch_node_status(connection, &object).await {
@@ -101,7 +104,8 @@ async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
         };
         clusters.push(ClusterReport { object, nodes, note });
     }
-    let mut open_requests = connection.list_active_requests().await?;
+    let listed = connection.list_active_requests().await;
+    let mut open_requests = listed.map_err(|failure| version_check.clone().err().unwrap_or(failure))?;
     let changes = Box::pin(collect_changes(connection, &clusters, &namespaces, &open_requests)).await;
     // `collect_changes` needs the published requests too, so they are dropped only now. Approved standby changes, which
     // `approved_name` recognizes, have their own list.
@@ -122,7 +126,8 @@ async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
         held,
         changes,
     };
-    connection.print(&status, || render_report(&status, Timestamp::now()))
+    connection.print(&status, || render_report(&status, Timestamp::now()))?;
+    version_check
 }
 
 /// Asks the nodes that answer, and takes the rest from the objects.
@@ -278,7 +283,11 @@ fn render_holds(holds: &[Hold]) -> Option<String> {
 fn cluster_table(cluster: &ConfmanCluster) -> String {
     let status = cluster.status.clone().unwrap_or_default();
     let mut table = Table::new(&["CLUSTER", "READY", "NODES", "LEADER", "TERM", "REASON"]);
-    let [ready, reason] = ready_cells(&status.conditions);
+    // The operator of a cluster that is too old may be as old, and call it ready.
+    let [ready, reason] = match version::check_object(cluster) {
+        Ok(()) => ready_cells(&status.conditions),
+        Err(_) => [Cell::styled("False", ERROR), version::TOO_OLD_REASON.into()],
+    };
     let ready_replicas = status.ready_replicas.unwrap_or_default();
     table.add_row([
         cluster.name_any().into(),

@@ -28,8 +28,7 @@ pub(crate) struct Submit {
     change: ChangeArgs,
     #[command(flatten)]
     key_flag: KeyFlag,
-    /// Upload the value to the nodes as a draft, so that no Kubernetes object contains it. For secrets and, before
-    /// cluster version 6, values over 128 KiB.
+    /// Upload the value to the nodes as a draft, so that no Kubernetes object contains it. For secrets.
     #[arg(long, conflicts_with = "delete")]
     draft: bool,
     /// Show the diff, and submit nothing. Exits as the submission would.
@@ -139,6 +138,7 @@ async fn submit_without_nodes(
     args: &Submit,
 ) -> Result<(), Failure> {
     let request = args.change.build_request(&connection.options, path, value).await?;
+    connection.check_version_for(&request.spec.namespace_ref.name).await?;
     kubernetes::submit(connection, request, args.wait).await
 }
 

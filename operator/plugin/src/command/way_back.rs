@@ -50,7 +50,7 @@ async fn find_with_actions(options: &Options, name: &str) -> Option<PublishReque
     let (nodes, id) = connect(options, name).await.ok()?;
     let request = Box::pin(http_api::get_request(&nodes, &id)).await.ok()?;
     let is_same_caller = nodes.reviews_as_caller() || request.object.is_none();
-    // Nodes before 0.5.0 send neither the delivery nor the actions.
+    // A request with neither, such as a rejected one, has no way back, and the undo itself says why.
     let has_advice = request.delivery.is_some() || !request.actions.is_empty();
     (is_same_caller && has_advice).then_some(request)
 }

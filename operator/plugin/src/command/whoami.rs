@@ -40,7 +40,7 @@ fn render(caller: &WhoamiView) -> String {
     let kind = match caller.person {
         Some(true) => "person",
         Some(false) => "machine",
-        None => "unknown: the nodes are too old to say",
+        None => "unknown",
     };
     let credential = match caller.credential {
         CredentialKind::KubernetesLogin => "Kubernetes login",

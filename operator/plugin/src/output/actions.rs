@@ -1,7 +1,6 @@
 //! Words the actions that the nodes offer to the caller. Which actions are open is decided only by the nodes.
 
 use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
-use confman_api::publish_request::ObjectView;
 
 use super::suggestion::{KUBECTL_CONFMAN, prefix_without_namespace, shell_quote};
 use crate::text::sanitize;
@@ -20,10 +19,10 @@ pub(crate) fn describe(action: &ActionView, has_kubernetes: bool) -> String {
 /// Returns what a revert needs besides its approvals.
 fn conditions(action: &ActionView, has_kubernetes: bool) -> String {
     let mut text = String::new();
-    if action.urgent || legacy_is_urgent(action) {
+    if action.urgent {
         text.push_str("; only admins can take it past a freeze");
     }
-    if action.action == ActionKind::Revert && !has_kubernetes && named_object(action).is_some() {
+    if action.action == ActionKind::Revert && !has_kubernetes && action.object.is_some() {
         text.push_str("; without Kubernetes, workflow.channels must include http");
     }
     text
@@ -45,37 +44,17 @@ fn command(action: &ActionView, has_kubernetes: bool) -> String {
         let within = shell_quote(action.namespace.as_str());
         return format!("{KUBECTL_CONFMAN} {} --in {within}", sanitize(&by_name));
     }
-    let Some(object) = named_object(action) else {
+    let Some(object) = &action.object else {
         // The command names no Kubernetes object, as in `undo id-1`, so its arguments stay as they are.
         return format!("{KUBECTL_CONFMAN} {}", sanitize(arguments));
     };
     // The command names an object, as in `undo limit-2000 -n shop`, so the caller's own `-n` is left out. Without
-    // Kubernetes, there is no Kubernetes namespace to choose: it becomes `undo limit-2000`, or `undo id-1` if the nodes
-    // sent no `requestName`.
+    // Kubernetes, there is no Kubernetes namespace to choose: it becomes `undo limit-2000`.
     let arguments = match action.name().filter(|_| !has_kubernetes) {
         Some(name) => arguments.replacen(&format!("{} -n {}", object.name, object.kubernetes_namespace), name, 1),
         None => arguments.to_owned(),
     };
     format!("{} {}", prefix_without_namespace(), sanitize(&arguments))
-}
-
-/// Returns the `PublishRequest` object that the command names as `NAME -n NAMESPACE`, if any.
-fn named_object(action: &ActionView) -> Option<ObjectView> {
-    action.object.clone().or_else(|| legacy_object(action))
-}
-
-/// Nodes before 0.6 name the object only in the command.
-fn legacy_object(action: &ActionView) -> Option<ObjectView> {
-    let (before, after) = action.command.split_once(" -n ")?;
-    Some(ObjectView {
-        kubernetes_namespace: after.split(' ').next()?.to_owned(),
-        name: before.rsplit(' ').next()?.to_owned(),
-    })
-}
-
-/// Nodes before 0.6 show urgency only in the command.
-fn legacy_is_urgent(action: &ActionView) -> bool {
-    action.command.ends_with(" --urgent")
 }
 
 pub(crate) fn needs(action: &ActionView) -> String {
@@ -117,6 +96,7 @@ mod tests {
     #[tokio::test]
     async fn namespace_of_the_request_replaces_that_of_the_caller() {
         let action = json!({"action": "undo", "namespace": "/shop", "needs": "nobody",
+            "object": {"name": "limit-2000", "kubernetesNamespace": "shop"},
             "command": "kubectl confman undo limit-2000 -n shop"});
         let action: ActionView = serde_json::from_value(action).expect("an action");
         let printed = with_namespace("other".to_owned(), async { command(&action, true) }).await;
@@ -124,12 +104,13 @@ mod tests {
     }
 
     #[test]
-    fn command_of_older_nodes_names_the_id_without_kubernetes() {
+    fn command_names_no_kubernetes_namespace_without_kubernetes() {
         let action = json!({"action": "undo", "namespace": "/shop", "request": "id-1", "needs": "nobody",
+            "requestName": "limit-2000", "object": {"name": "limit-2000", "kubernetesNamespace": "shop"},
             "command": "kubectl confman undo limit-2000 -n shop"});
         let action: ActionView = serde_json::from_value(action).expect("an action");
         assert_eq!(command(&action, true), action.command);
-        assert_eq!(command(&action, false), "kubectl confman undo id-1");
+        assert_eq!(command(&action, false), "kubectl confman undo limit-2000");
     }
 
     #[test]
@@ -157,6 +138,7 @@ mod tests {
     #[test]
     fn revert_names_the_freeze_and_the_channel() {
         let action = json!({"action": "revert", "namespace": "/shop", "request": "id-1", "needs": "approvals",
+            "urgent": true, "object": {"name": "limit-2000", "kubernetesNamespace": "shop"},
             "command": "kubectl confman revert limit-2000 -n shop --urgent"});
         let action: ActionView = serde_json::from_value(action).expect("an action");
         let text = describe(&action, false);

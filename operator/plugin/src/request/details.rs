@@ -1,5 +1,5 @@
 //! Prints the end of a review screen, which only the nodes know: whom a request reaches, and its comments. What they
-//! cannot supply is left out, because a review must work with Kubernetes alone, and with older nodes.
+//! cannot supply is left out, because a review must work with Kubernetes alone.
 
 use confman_api::approval_status::OwnApprovalView;
 use confman_api::comment::CommentView;

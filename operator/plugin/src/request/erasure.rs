@@ -11,6 +11,7 @@ use std::time::Duration;
 use confman_api::audit::{AuditKind, StoredSentence};
 use confman_api::client::{AuditOrder, AuditQuery, RequestFilter};
 use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView, FINISHED};
+use confman_api::ids::RequestId;
 use confman_api::internal::Operation;
 use confman_api::listing::Paging;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
@@ -118,7 +119,8 @@ impl Plan {
     /// Names the objects of the closed requests with a copy, and those whose diff shows it as the old value. The
     /// operator deletes those of `ConfigSet`s itself.
     fn object_advice(&self) -> Option<String> {
-        let requests: BTreeSet<_> = self.view.copies.iter().filter_map(request_of).collect();
+        let ids = self.view.copies.iter().filter_map(|copy| copy.request.as_ref());
+        let requests: BTreeSet<_> = ids.map(RequestId::as_str).collect();
         let has_copy = |it: &PublishRequest| it.uid().is_some_and(|uid| requests.contains(uid.as_str()));
         let holders: Vec<_> = self.objects.iter().filter(|it| has_copy(it)).collect();
         let is_value = |it: &ErasureTarget| {
@@ -141,18 +143,6 @@ impl Plan {
             names.join(" ")
         ))
     }
-}
-
-fn request_of(copy: &CopyView) -> Option<&str> {
-    match &copy.request {
-        Some(id) => Some(id.as_str()),
-        None => legacy_request_of(copy),
-    }
-}
-
-/// Nodes before 0.6 name the request only in the description of the place.
-fn legacy_request_of(copy: &CopyView) -> Option<&str> {
-    copy.place.strip_prefix("request ")
 }
 
 /// Whether the diff of `later` removes a line that `earlier` adds, in a request for one of the same keys.
@@ -244,12 +234,10 @@ async fn check_purge(nodes: &NodeConnection, end: u64) -> Purge {
         Err(_) => return Purge::Waiting("the members' status cannot be read".to_owned()),
     };
     let obstacles = purge::list_obstacles(&status, end);
-    if !obstacles.is_empty() {
-        Purge::Waiting(obstacles.join("; "))
-    } else if purge::has_older_member(&status) {
-        Purge::Unknown("members before 0.5.0 do not check that")
-    } else {
+    if obstacles.is_empty() {
         Purge::Done
+    } else {
+        Purge::Waiting(obstacles.join("; "))
     }
 }
 
@@ -279,14 +267,6 @@ mod tests {
         let (mut object, _) = example(&json!({"state": "Published", "diff": diff}));
         (object.metadata.name, object.metadata.uid) = (Some(name.to_owned()), Some(format!("uid-{name}")));
         object
-    }
-
-    #[test]
-    fn copy_from_an_older_node_names_its_request_by_its_place() {
-        for (place, request) in [("request uid-pasted", Some("uid-pasted")), ("version 2 of token", None)] {
-            let copy = serde_json::from_value(json!({"namespace": "/teams", "place": place})).expect("a copy");
-            assert_eq!(request_of(&copy), request);
-        }
     }
 
     #[test]

@@ -55,15 +55,10 @@ pub(crate) async fn search(
     let mut found = BTreeMap::new();
     let mut paging = Paging::default();
     for _ in 0..MAX_PAGES {
-        let page = match nodes.client.search_publish_requests(name, &paging).await {
-            // The oldest nodes cannot search.
-            Err(error) if error.problem().is_some_and(|problem| problem.status == 400) => break,
-            other => other?,
-        };
+        let page = nodes.client.search_publish_requests(name, &paging).await?;
         for item in &page.items {
-            // Nodes before 0.7 list no names.
             if is_uid(item.id.as_str())
-                && item.name.as_deref().is_none_or(|listed| listed == name)
+                && item.name.as_deref() == Some(name)
                 && let Some(request) = nodes.client.get_publish_request(&item.id).await?
                 && let Some(object) = request.object.clone().filter(|object| object.name == name)
             {

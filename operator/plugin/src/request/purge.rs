@@ -4,9 +4,6 @@ use confman_api::cluster::{ClusterMemberView, ClusterStatusView};
 
 use crate::text::format_bytes;
 
-/// Members that support only earlier cluster versions do not report their purges.
-const FIRST_REPORTING_VERSION: u16 = 5;
-
 /// What keeps `member` from ending the purge that it reports, if any.
 pub(crate) fn describe_pending(member: &ClusterMemberView) -> Option<String> {
     let report = member.report.as_ref()?;
@@ -35,11 +32,6 @@ pub(super) fn list_obstacles(status: &ClusterStatusView, end: u64) -> Vec<String
     obstacles
 }
 
-pub(super) fn has_older_member(status: &ClusterStatusView) -> bool {
-    let mut reports = status.members.iter().filter_map(|member| member.report.as_ref());
-    reports.any(|report| report.cluster_version < FIRST_REPORTING_VERSION)
-}
-
 #[cfg(test)]
 mod tests {
     use confman_api::internal::MemberRole;
@@ -49,7 +41,7 @@ mod tests {
 
     fn report(applied: u64, is_pending: bool, missing: u64) -> Value {
         json!({
-            "version": "0.5.0", "clusterVersion": 5, "term": 1, "lastLogIndex": 9, "lastAppliedIndex": applied,
+            "version": "0.9.0", "clusterVersion": 9, "term": 1, "lastLogIndex": 9, "lastAppliedIndex": applied,
             "snapshotIndex": 0, "lag": 0, "isPurgePending": is_pending, "purgeMissingBytes": missing,
             "disk": {"logBytes": 0, "stateBytes": 0, "freeBytes": 0, "totalBytes": 0},
         })

@@ -1,17 +1,14 @@
 //! Says what a published change waits for before applications get it, until when, and how to hurry it. What cannot be
 //! read is left out, because these notes only accompany a command's result.
 //!
-//! For example, a change is queued behind another one until that has finished its soak. The notes normally come from
-//! the nodes' view of the rollout (`for_readers`). The `legacy` functions read `status.rollouts` of the
-//! `ConfigNamespace` instead, for rollouts of projections that the operator runs without the nodes.
+//! For example, a change is queued behind another one until that has finished its soak. The notes come from the nodes'
+//! view of the rollout, or else from the request's `Delivered` condition.
 
 use std::time::Duration;
 
-use confman_api::ids::{NamespacePath, Period, Timestamp};
+use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::rollout::{RolloutChangeState, RolloutChangeView, RolloutView};
-use confman_api::setting_name::to_shown;
-use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PublishRequest, RolloutStatus};
-use confman_translate::rollout::{bake_time, resolve_stages};
+use confman_crds::{ConfigNamespace, PublishRequest};
 use kube::ResourceExt as _;
 use tokio::time::timeout;
 
@@ -38,7 +35,7 @@ pub(crate) fn print(notes: &[String]) {
     }
 }
 
-/// Describes what the published `object` waits for, in projections and for HTTP readers.
+/// Describes what the published `object` waits for.
 pub(crate) async fn for_object(connection: &Connection, object: &PublishRequest) -> Vec<String> {
     if live_publication(object).is_none() {
         return Vec::new();
@@ -46,24 +43,16 @@ pub(crate) async fn for_object(connection: &Connection, object: &PublishRequest)
     let Ok(namespace) = connection.get_config_namespace(&object.spec.namespace_ref.name).await else {
         return Vec::new();
     };
-    let mut waits = Vec::new();
-    if namespace.status.as_ref().is_some_and(has_legacy_rollouts) {
-        let requests = connection.list_active_requests().await.unwrap_or_default();
-        waits = legacy_for_projections(&namespace, object, &requests);
-    }
     let readers = Box::pin(async {
         let path = NamespacePath::parse(&namespace.spec.path).ok()?;
         let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await;
         Some(for_readers(&nodes.ok()?, &path, object.metadata.uid.as_deref()).await)
     });
-    waits.extend(
-        timeout(LOOKUP_TIMEOUT, readers)
-            .await
-            .ok()
-            .flatten()
-            .unwrap_or_default(),
-    );
-    waits
+    timeout(LOOKUP_TIMEOUT, readers)
+        .await
+        .ok()
+        .flatten()
+        .unwrap_or_default()
 }
 
 /// Describes the changes that the applications of `path` do not all get yet; with `id`, only that request's.
@@ -184,93 +173,19 @@ fn describe_end(end: Option<Timestamp>) -> String {
     )
 }
 
-/// Whether the operator runs rollouts of projections that the nodes do not know.
-fn has_legacy_rollouts(status: &ConfigNamespaceStatus) -> bool {
-    let progress = status.watch_progress.as_ref().and_then(|watch| watch.rollout.as_ref());
-    !status.rollouts.is_empty() && progress.is_none_or(|progress| !progress.covers_all)
-}
-
-/// Describes what `object` waits for in each projection of `namespace`. `requests` names the changes that go first.
-fn legacy_for_projections(
-    namespace: &ConfigNamespace,
-    object: &PublishRequest,
-    requests: &[PublishRequest],
-) -> Vec<String> {
-    let Some(index) = live_publication(object).map(|step| step.index) else {
-        return Vec::new();
-    };
-    let describe = |rollout: &RolloutStatus| {
-        let is_running = |it: &&PublishRequest| {
-            it.spec.namespace_ref.name == object.spec.namespace_ref.name
-                && live_publication(it).is_some_and(|step| rollout.changes.contains(&step.index))
-        };
-        let running: Vec<_> = requests.iter().filter(is_running).collect();
-        let mut running_keys = running.iter().flat_map(|it| it.spec.keys());
-        // An urgent change does not wait, and neither does one that overwrites a running change.
-        let goes_first =
-            object.spec.urgent || running_keys.any(|key| object.spec.keys().any(|own| to_shown(own) == to_shown(key)));
-        let is_newer = rollout.revision < index && !rollout.delivered_early.contains(&index);
-        if !(rollout.deferred.contains(&index) || (is_newer && !goes_first)) {
-            return None;
-        }
-        let (phase, end) = running_phase(namespace, rollout)?;
-        let owner = if running.is_empty() {
-            "another change".to_owned()
-        } else {
-            comma_separated(running.iter().map(|it| it.name_any()))
-        };
-        Some(format!(
-            "{} is queued behind {owner} for ConfigMap {}: it waits for {phase}, {}. {URGENT_ADVICE}",
-            object.name_any(),
-            rollout.config_map_name,
-            describe_end(end)
-        ))
-    };
-    let legacy = namespace.status.iter().filter(|status| has_legacy_rollouts(status));
-    let rollouts = legacy.flat_map(|status| &status.rollouts);
-    rollouts.filter_map(describe).collect()
-}
-
-/// Returns the soak or bake that `rollout` is in, and its end if it has begun.
-fn running_phase(namespace: &ConfigNamespace, rollout: &RolloutStatus) -> Option<(String, Option<Timestamp>)> {
-    let is_finished = rollout.last_good.as_ref().is_some_and(|it| it.digest == rollout.digest);
-    if is_finished || rollout.stages.iter().any(|stage| stage.failure.is_some()) {
-        return None;
-    }
-    let mut projections = namespace.spec.projections.iter().enumerate();
-    let (position, projection) = projections.find(|(_, it)| it.config_map_name == rollout.config_map_name)?;
-    let end_of = |since: Option<&str>, period: Period| Some(period.end_from(Timestamp::parse(since?).ok()?));
-    let Some(stage) = rollout
-        .stages
-        .iter()
-        .find(|it| it.delivered_revision < rollout.revision)
-    else {
-        let bake = bake_time(position, projection).ok()?;
-        return Some(("the bake".to_owned(), end_of(rollout.baking_since.as_deref(), bake)));
-    };
-    let declared = resolve_stages(position, projection).ok()?;
-    let soak = declared.iter().find(|it| it.name == stage.name)?.soak;
-    Some((soak_in(&stage.name), end_of(stage.soaking_since.as_deref(), soak)))
-}
-
-/// Describes those of `requests` that are queued in `namespace`. The `Delivered` condition speaks for a request that
-/// neither a projection nor a note of `known` explains.
+/// Describes those of `requests` that are queued in `namespace`, unless a note of `known` explains them.
 pub(crate) fn for_namespace(namespace: &ConfigNamespace, requests: &[PublishRequest], known: &[String]) -> Vec<String> {
-    let (mut notes, namespace_name) = (Vec::new(), namespace.name_any());
-    for object in requests
-        .iter()
-        .filter(|it| it.spec.namespace_ref.name == namespace_name)
-    {
-        let found = legacy_for_projections(namespace, object, requests);
+    let namespace_name = namespace.name_any();
+    let describe = |object: &PublishRequest| {
         let start = format!("{} ", object.name_any());
-        if found.is_empty() && !known.iter().any(|note| note.starts_with(&start)) {
-            let delivered = object.status.as_ref().and_then(delivered_condition);
-            let queued = delivered.filter(|it| it.reason == "Queued");
-            notes.extend(queued.map(|it| format!("{start}is queued: {}", it.message)));
-        }
-        notes.extend(found);
-    }
-    notes
+        let delivered = delivered_condition(object.status.as_ref()?)?;
+        let is_new = delivered.reason == "Queued" && !known.iter().any(|note| note.starts_with(&start));
+        is_new.then(|| format!("{start}is queued: {}", delivered.message))
+    };
+    let own = requests
+        .iter()
+        .filter(|it| it.spec.namespace_ref.name == namespace_name);
+    own.filter_map(describe).collect()
 }
 
 #[cfg(test)]
@@ -325,18 +240,14 @@ mod tests {
     }
 
     #[test]
-    fn change_waits_for_the_bake_of_a_projection_unless_urgent() {
-        let step =
-            json!({"step": "Published", "actor": "user:bob", "time": "2026-01-02T12:01:00Z", "term": 1, "index": 14});
-        let (mut request, mut namespace) = example(&json!({"state": "Published", "recorded": [step]}));
-        let projections = json!([{"configMapName": "web", "format": "keys", "rollout": {"stages": [], "bake": "10m"}}]);
-        namespace.spec.projections = serde_json::from_value(projections).expect("projections");
-        let status = json!({"rollouts": [{"configMapName": "web", "digest": "d", "revision": 11, "firstRevision": 1,
-            "bakingSince": "2026-01-02T12:00:00Z", "stages": []}]});
-        namespace.status = serde_json::from_value(status).expect("a status");
-        let notes = legacy_for_projections(&namespace, &request, &[]).concat();
-        assert!(notes.contains("the bake, until 2026-01-02T12:10"), "{notes}");
-        request.spec.urgent = true;
-        assert!(legacy_for_projections(&namespace, &request, &[]).is_empty());
+    fn queued_request_is_described_by_its_condition_unless_the_nodes_explain_it() {
+        let queued = json!({"type": "Delivered", "status": "False", "reason": "Queued", "message": "another change bakes",
+            "lastTransitionTime": "2026-01-02T03:04:05Z"});
+        let (request, namespace) = example(&json!({"state": "Published", "conditions": [queued]}));
+        let name = request.name_any();
+        let requests = [request];
+        let notes = for_namespace(&namespace, &requests, &[]);
+        assert_eq!(notes, [format!("{name} is queued: another change bakes")]);
+        assert!(for_namespace(&namespace, &requests, &[format!("{name} is queued behind pr-9")]).is_empty());
     }
 }

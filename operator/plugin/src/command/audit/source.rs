@@ -125,15 +125,6 @@ impl Source {
     }
 
     fn to_failure(&self, error: &ClientError) -> Failure {
-        if error
-            .problem()
-            .is_some_and(|problem| problem.field.as_deref() == Some("after"))
-        {
-            return FailureKind::Runtime.with_message(format!(
-                "the nodes of {} are too old for --follow: upgrade them to 0.4.0 or later",
-                self.nodes.cluster
-            ));
-        }
         let action = format!("read the audit log of {}", self.location.path());
         let mut failure = self.nodes.to_failure(&action, error);
         if error.is_transient() {

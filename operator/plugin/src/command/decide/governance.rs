@@ -27,6 +27,7 @@ pub(super) async fn run<K: Governed>(
             .with_message("governance is approved or rejected: it applies once enough others approve"));
     }
     let object = connection.get::<K>(name).await?;
+    connection.check_version(&object.cluster_ref()).await?;
     let qualified_name = object.qualified_name();
     let GovernanceState {
         path, pending, reviews, ..
@@ -56,10 +57,6 @@ pub(super) async fn run<K: Governed>(
 /// Returns whether the nodes have accepted the user's latest approval, even if they count it under an alias of the
 /// user.
 fn is_approval_accepted(pending: &PendingGovernance, reviews: &[Review], user: &KubernetesUser) -> bool {
-    // Release 0.1 of the operator reports only the approvers' names.
-    if pending.accepted_reviews.is_empty() {
-        return user.is_among(&pending.approved_by);
-    }
     let own = reviews.iter().find(|review| review.reviewer == user.name);
     let stamp = own.and_then(|review| review.stamp.as_ref());
     stamp.is_some_and(|stamp| pending.accepted_reviews.get(&user.name) == Some(&stamp.time))

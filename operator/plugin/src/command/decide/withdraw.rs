@@ -45,6 +45,7 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
         let message = || format!("{}: deleted; the cluster had not accepted it\n", object.name_any());
         return connection.print(&object, message);
     }
+    connection.check_version_for(&object.spec.namespace_ref.name).await?;
     if let Some(switch) = standby::approved_name(&object) {
         confirm_standby(input, &object.name_any(), switch)?;
     }

@@ -47,17 +47,12 @@ fn unmeetable_rules(namespaces: &[NamespaceView]) -> impl Iterator<Item = Findin
 }
 
 fn check_namespaces(namespaces: &[NamespaceView]) -> Vec<Finding> {
-    if namespaces.is_empty() {
-        return vec![Finding::skipped(CHECK_NAME, "you cannot read any config namespace")];
-    }
-    let readable = namespaces.iter().filter_map(|view| {
-        let effective = view.effective.as_ref().filter(|it| it.protect_inherited.is_some())?;
-        Some((&view.path, (view, effective)))
-    });
+    let readable = namespaces
+        .iter()
+        .filter_map(|view| Some((&view.path, (view, view.effective.as_ref()?))));
     let readable: ReadableNamespaces<'_> = readable.collect();
     if readable.is_empty() {
-        let why = "protecting inherited values needs cluster version 3";
-        return vec![Finding::skipped(CHECK_NAME, why)];
+        return vec![Finding::skipped(CHECK_NAME, "you cannot read any config namespace")];
     }
     let mut findings = Vec::from_iter(check_cluster_default(&readable));
     findings.extend(check_unprotected(&readable));
@@ -213,10 +208,8 @@ mod tests {
     }
 
     #[test]
-    fn unreadable_ancestor_warns_and_old_cluster_is_skipped() {
+    fn unreadable_ancestor_warns() {
         let found = messages(&[namespace("/strict", 2, &json!({}))]);
         assert!(found[1].contains("whose rules you cannot read"), "{found:?}");
-        let found = messages(&[namespace("/", 1, &json!({"protectInherited": null}))]);
-        assert_eq!(found, ["protecting inherited values needs cluster version 3"]);
     }
 }

@@ -35,12 +35,7 @@ fn check_status(status: &ClusterStatusView) -> Vec<Finding> {
         .iter()
         .map(|(table, bytes)| format!("{table} {}", format_bytes(*bytes)))
         .collect();
-    let sizes = if status.table_bytes.is_empty() {
-        Finding::skipped(
-            CHECK_NAME,
-            "nodes of this release do not report the sizes of their tables",
-        )
-    } else if named.is_empty() {
+    let sizes = if named.is_empty() {
         Finding::ok(CHECK_NAME, "the state is still too small to measure")
     } else {
         Finding::ok(CHECK_NAME, format!("the largest tables are {}", named.join(", ")))
@@ -115,7 +110,7 @@ mod tests {
     fn findings(tables: &Value, state: u64, free: u64) -> Value {
         let disk = json!({"logBytes": 0, "stateBytes": state, "freeBytes": free, "totalBytes": 10 * GIB});
         let report = json!({
-            "version": "0.4.0", "term": 1, "lastLogIndex": 1, "lastAppliedIndex": 1, "snapshotIndex": 0, "lag": 0,
+            "version": "0.9.0", "term": 1, "lastLogIndex": 1, "lastAppliedIndex": 1, "snapshotIndex": 0, "lag": 0,
             "disk": disk,
         });
         let role = confman_api::internal::MemberRole::Leader;
@@ -132,7 +127,6 @@ mod tests {
         let message = "the largest tables are requests 1.0 GiB, audit 2.0 KiB, versions 1.0 KiB";
         let expected = json!([{"check": "storage", "status": "ok", "message": message}]);
         assert_eq!(findings(&tables, GIB, 2 * GIB), expected);
-        assert_eq!(findings(&json!({}), GIB, 2 * GIB)[0]["status"], "skipped");
     }
 
     #[test]

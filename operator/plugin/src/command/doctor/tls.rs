@@ -26,7 +26,7 @@ pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanClust
             CHECK_NAME,
             "tokens and values travel over plain HTTP, and no TLS is offered beside it",
         )
-        .with_fix("upgrade the operator and then the nodes to 0.4 or later, and wait for status.tlsEndpoint");
+        .with_fix("wait for status.tlsEndpoint, which is set once every node serves TLS");
     };
     let Some(nodes) = nodes else {
         return Finding::skipped(CHECK_NAME, "plain HTTP is open; finding its readers needs the nodes");

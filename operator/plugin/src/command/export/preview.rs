@@ -8,7 +8,6 @@ use confman_api::reading::Consistency;
 use confman_api::warning::Warning;
 
 use crate::backend::{self, Backend, Target, http_api};
-use crate::change::view::is_from_older_node;
 use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
@@ -79,7 +78,7 @@ impl Preview<'_> {
         failure
             .message
             .push_str(match error.problem().map(|problem| problem.status) {
-                Some(400) => ".\n--request needs nodes of 0.5 or later, and the request's namespace or a descendant",
+                Some(400) => ".\n--request needs the request's namespace or a descendant",
                 Some(403) if self.key.is_none() => ".\n--key exports one key",
                 Some(_) | None => "",
             });
@@ -94,9 +93,6 @@ async fn add_failures(
     values: &mut [EffectiveValueView],
 ) -> Result<(), ClientError> {
     let listed = collect_pages(async |paging| nodes.client.list_values_with_failures(path, true, &paging).await).await;
-    if listed.as_ref().is_err_and(is_from_older_node) {
-        return Ok(());
-    }
     for failed in listed?.into_iter().filter(|value| value.failure.is_some()) {
         if let Some(value) = values.iter_mut().find(|value| value.key == failed.key)
             && value.origin == failed.origin

@@ -26,7 +26,6 @@ mod values;
 
 use std::collections::BTreeSet;
 
-use confman_api::cluster_version::Feature;
 use confman_crds::{ADOPT_ANNOTATION, ConfigNamespace, Projection};
 use confman_translate::config_map::standing::Marks;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -52,7 +51,6 @@ pub(super) fn has_begun(input: &Input, state: &State) -> bool {
 
 /// Adds all but the `RoleBinding`s and the delegation to `plan`.
 pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, plan: &mut Plan) -> Result<(), Failure> {
-    require_cluster_version(input, state)?;
     if let Some(origin) = &state.origin {
         return transfer::extend_plan(input, state, workload, origin, plan);
     }
@@ -84,7 +82,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
     // `joining` has the `ConfigMap`s that need the consent annotation. A stale one is adopted too, unless `NAME-live`
     // has a rollout of its own; the workload is then pointed back at `NAME-live` instead.
     let mut joining = selection.new.clone();
-    if reconnect::has_legacy_rollout(input, state) {
+    if reconnect::has_projection_rollout(input, state) {
         reconnect::point_back(input, state, workload, &selection.stale, plan)?;
     } else {
         for map in &selection.stale {
@@ -134,28 +132,6 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
     let mut seen = BTreeSet::new();
     plan.notes.retain(|note| seen.insert(note.clone()));
     Ok(())
-}
-
-pub(super) fn can_accept_deploys(state: &State) -> bool {
-    state.cluster_version() >= Some(i32::from(Feature::Deploys.version()))
-}
-
-fn require_cluster_version(input: &Input, state: &State) -> Result<(), Failure> {
-    let (flag, version) = if input.args.accept_deploys == Some(true) {
-        ("--accept-deploys", Feature::Deploys.version())
-    } else if state.origin.is_some() {
-        ("the new path", Feature::Deploys.version())
-    } else {
-        ("--adopt", Feature::AdoptedConfigMaps.version())
-    };
-    if state.cluster_version() >= Some(i32::from(version)) {
-        return Ok(());
-    }
-    Err(FailureKind::Rejected.with_message(format!(
-        "{flag} needs cluster version {version}, which ConfmanCluster {} has not reached.\nUpgrade the operator and \
-         the nodes until its status.clusterVersion is {version}, or leave out {flag}",
-        input.cluster_name
-    )))
 }
 
 fn consents(input: &Input, map: &ConfigMap) -> bool {

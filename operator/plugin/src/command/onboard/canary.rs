@@ -2,7 +2,6 @@
 //!
 //! The workload joins such a stage, or gets a new last one. Neither is a loosening, so neither needs an approval.
 
-use confman_api::cluster_version::Feature;
 use confman_crds::{ConfigNamespace, ConfigNamespaceSpec, ReaderRollout, ReaderStage, WorkloadRef};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::Value;
@@ -34,9 +33,9 @@ pub(super) enum Canary {
 
 /// Decides whether `workload` gets a canary, and notes why not.
 ///
-/// One is planned unless a suitable stage lists the workload already, the user may lack the role to add one, the
-/// cluster is too old, or the team's own rollout settings are in the way. A workload that reads over HTTP already gets
-/// one only if a flag asks for it.
+/// One is planned unless a suitable stage lists the workload already, the user may lack the role to add one, or the
+/// team's own rollout settings are in the way. A workload that reads over HTTP already gets one only if a flag asks for
+/// it.
 pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &mut Vec<String>) -> Canary {
     let reference = workload.reference();
     let spec = state.config_namespace.as_ref().map(|object| &object.spec);
@@ -48,23 +47,15 @@ pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &
     if stages.any(|stage| stage.workloads.contains(&reference) && (stage.restart || !input.args.restarts())) {
         return Canary::Present;
     }
-    // An earlier run has connected the workload, and this one has no --restart, --soak or --bake.
-    let is_settled = is_switched(input, workload) && !input.args.has_rollout_flag();
     let is_writing = input.args.apply || input.args.approve;
     let ask_again = "runs this again with --soak 2m, or with --restart if it reads only at start-up";
-    let version = Feature::OneRollout.version();
-    // Without the cluster, neither its version nor the user's role is known, so a canary is added only on request.
+    // Without the cluster, the user's role is not known, so a canary is added only on request.
     let is_unknown = state.cluster.is_none() && !input.args.has_rollout_flag();
     let why = if is_unknown || (input.args.reader && is_writing && !input.is_admin_of(&input.args.path)) {
         format!("to add one, an admin of {} {ask_again}", input.args.path)
-    } else if state.cluster.is_some() && state.cluster_version() < Some(i32::from(version)) {
-        if is_settled {
-            return Canary::Unavailable;
-        }
-        format!("that needs cluster version {version}")
     } else if let Some(obstacle) = spec.and_then(|spec| find_obstacle(input, spec, &reference)) {
         format!("ConfigNamespace {} keeps {obstacle}", input.name)
-    } else if input.args.reader && is_settled {
+    } else if input.args.reader && is_reading(workload) && !input.args.has_rollout_flag() {
         format!("it reads already. To add one, an admin {ask_again}")
     } else {
         return Canary::Planned;
@@ -77,18 +68,14 @@ pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &
 pub(super) fn is_restarted(state: &State, reference: &WorkloadRef) -> bool {
     let rollout = state.config_namespace.as_ref().and_then(|it| it.spec.rollout.as_ref());
     let mut stages = rollout.into_iter().flat_map(|rollout| &rollout.stages);
-    let legacy = state.projections().iter().filter_map(|it| it.rollout.as_ref());
-    let mut legacy_stages = legacy.flat_map(|rollout| &rollout.stages);
+    let of_projections = state.projections().iter().filter_map(|it| it.rollout.as_ref());
+    let mut projection_stages = of_projections.flat_map(|rollout| &rollout.stages);
     stages.any(|stage| stage.restart && stage.workloads.contains(reference))
-        || legacy_stages.any(|stage| stage.workloads.contains(reference))
+        || projection_stages.any(|stage| stage.workloads.contains(reference))
 }
 
-/// Whether `workload` is connected already: it uses the projected `ConfigMap`, or with `--reader` has the variable that
-/// names its token file.
-fn is_switched(input: &Input, workload: &Workload) -> bool {
-    if !input.args.reader {
-        return workload.uses_any(&[input.projection_name()]);
-    }
+/// Whether an earlier run has made `workload` a reader: it has the variable that names its token file.
+fn is_reading(workload: &Workload) -> bool {
     let containers = workload.spec()["template"]["spec"]["containers"].as_array();
     let variables = containers
         .into_iter()

@@ -67,8 +67,8 @@ fn grant(roles: &mut Roles, role: Role, subject: &Principal) {
 }
 
 /// Adds `workload` to the rollout of the projection in `object`, with automatic undo if `undo` says so, and returns
-/// the same change as a patch. `None` if the rollout has it. This form is for older clusters, and for teams that have it.
-pub(super) fn legacy_add_to_rollout(
+/// the same change as a patch. `None` if the rollout has it. This form is for a workload that gets no canary.
+pub(super) fn add_to_projection_rollout(
     input: &Input,
     object: &mut ConfigNamespace,
     workload: WorkloadRef,

@@ -1,6 +1,5 @@
 //! Keeps a team's new path from blocking the deploys to a path above, since no deploy passes a protected descendant.
 
-use confman_api::cluster_version::Feature;
 use confman_api::ids::NamespacePath;
 use confman_crds::ConfigNamespace;
 
@@ -19,8 +18,7 @@ pub(super) fn let_deploys_pass(
     // A team that adopts its ConfigMaps may come to accept deploys to its own path above.
     let declared = state.ancestors.iter().map(|it| it.spec.path.as_str());
     let deploying = input.deploying_ancestor.as_ref().map(NamespacePath::as_str);
-    let nearest = deploying.or_else(|| declared.max_by_key(|path| path.len()));
-    let Some(above) = nearest.filter(|_| has_feature(state, Feature::UnreviewedRequests)) else {
+    let Some(above) = deploying.or_else(|| declared.max_by_key(|path| path.len())) else {
         return;
     };
 
@@ -34,7 +32,7 @@ pub(super) fn let_deploys_pass(
             return;
         }
 
-        let delay = if deploying.is_some() && awaits_approval(input, state) {
+        let delay = if deploying.is_some() && awaits_approval(input) {
             ". Until that is approved, they are denied"
         } else {
             ""
@@ -58,12 +56,7 @@ pub(super) fn let_deploys_pass(
 
 /// Whether the path is protected until a second admin approves. The nodes create it unprotected only if that takes the
 /// protection from no existing namespace.
-fn awaits_approval(input: &Input, state: &State) -> bool {
+fn awaits_approval(input: &Input) -> bool {
     let mut existing = input.existing_paths.iter();
-    let is_in_use = existing.any(|it| is_within(&it.path, &input.args.path));
-    !input.is_unreviewed && (is_in_use || !has_feature(state, Feature::UnprotectedChildren))
-}
-
-fn has_feature(state: &State, feature: Feature) -> bool {
-    state.cluster_version() >= Some(i32::from(feature.version()))
+    !input.is_unreviewed && existing.any(|it| is_within(&it.path, &input.args.path))
 }

@@ -133,10 +133,6 @@ impl State {
         delegation::patch(self.cluster.as_ref()?, &input.namespace, &input.args.path)
     }
 
-    pub(super) fn cluster_version(&self) -> Option<i32> {
-        self.cluster.as_ref()?.status.as_ref()?.cluster_version
-    }
-
     pub(super) fn connection(&self) -> Option<&confman_crds::Connection> {
         self.config_namespace.as_ref()?.status.as_ref()?.connection.as_ref()
     }

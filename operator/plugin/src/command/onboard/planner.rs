@@ -193,7 +193,7 @@ fn plan_rollout(
         Canary::Planned => canary::add_to_rollout(input, &mut object, workload.reference(), auto_undo)?,
         // Without a place in `spec.rollout`, the workload joins the projection's own rollout.
         Canary::Unavailable => {
-            config_namespace::legacy_add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
+            config_namespace::add_to_projection_rollout(input, &mut object, workload.reference(), auto_undo)?
         }
     };
     if let Some(patch) = patch {

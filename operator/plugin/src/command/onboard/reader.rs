@@ -47,14 +47,6 @@ pub(super) fn patch(
     notes: &mut Vec<String>,
 ) -> Result<Option<JsonPatch>, Failure> {
     let connection = state.connection();
-    // The operator has finished with the object and reported no address, so waiting would not help.
-    if connection.is_none() && state.config_namespace.as_ref().is_some_and(is_in_force) {
-        return Err(FailureKind::Rejected.with_message(format!(
-            "ConfigNamespace {} has no status.connection, so the address and the CA are unknown.\nUpgrade the CRDs and \
-             the operator to 0.4.0 or later, then run this again",
-            input.name
-        )));
-    }
     let doubt = check_tokens(input, state)?;
     let mut operations = reader_template::operations(workload, &input.args.containers, connection, notes)?;
     // With `--restart`, the workload gets changes through new pods. If it has or gets a place in `spec.rollout`,
@@ -90,7 +82,10 @@ pub(super) fn obstacle(input: &Input, state: &State, workload: &Workload, desire
     if let Some(failed) = conditions.find(|it| it.type_ == "CaPublished" && it.status == "False") {
         return Some(failed.message.clone());
     }
-    let ca = state.connection()?.ca_config_map.as_ref()?;
+    let Some(connection) = state.connection() else {
+        return Some(format!("ConfigNamespace {} has no status.connection yet", input.name));
+    };
+    let ca = connection.ca_config_map.as_ref()?;
     (!state.config_maps.contains_key(ca)).then(|| {
         format!(
             "ConfigMap {ca} with the CA does not exist; to write it, the operator needs the role {PROJECTOR_ROLE} in \

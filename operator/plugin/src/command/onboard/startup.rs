@@ -15,7 +15,7 @@ use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::text::sanitize;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// An older cluster that has served and does not now is down, rather than starting.
+/// Beyond this age, a cluster that has served and does not now is down, rather than starting.
 const MAX_AGE_SECONDS: i64 = 900;
 /// The reasons for `Stalled` that waiting does not end. A missing role or Secret may still be on its way.
 const LASTING_STALLS: [&str; 6] = [

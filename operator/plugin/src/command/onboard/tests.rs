@@ -201,9 +201,11 @@ impl Objects {
         objects
     }
 
-    fn at_version_4() -> Self {
+    /// A team whose projection has a rollout of its own, and which therefore gets no canary.
+    fn with_projection_rollout() -> Self {
         let mut objects = Self::after_setup();
-        objects.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": 4});
+        objects.spec()["projections"][0]["rollout"] = json!({"stages": [{"name": "main", "workloads": []}]});
+        objects.switch();
         objects
     }
 
@@ -268,10 +270,10 @@ fn targets(writes: &[Write]) -> Vec<String> {
 fn setup_creates_everything_but_leaves_the_deployment_and_rollout_alone() {
     let plan = Objects::new().plan(ARGS);
     let bindings =
-        ["edit", "reviewer", "governor", "projector", "rollout"].map(|it| format!("rolebinding/confman-{it}"));
-    assert_eq!(targets(&plan.setup)[..5], bindings);
+        ["edit", "reviewer", "governor", "projector", "rollout", "evict"].map(|it| format!("rolebinding/confman-{it}"));
+    assert_eq!(targets(&plan.setup)[..6], bindings);
     let rest = ["confmancluster/demo", "confignamespace/shop", "configset/shop"];
-    assert_eq!(targets(&plan.setup)[5..], rest);
+    assert_eq!(targets(&plan.setup)[6..], rest);
     assert!(plan.awaits_values());
     let notes = plan.notes.join("\n");
     for fragment in [
@@ -329,7 +331,7 @@ fn switch_renames_every_reference_and_keeps_the_files_of_a_volume() {
     );
     let annotations = &objects.get("Deployment", "web")["metadata"]["annotations"];
     assert_eq!(annotations["confman.io/rollout"], "shop");
-    let rollout = &objects.get("ConfigNamespace", "shop")["spec"]["projections"][0]["rollout"];
+    let rollout = &objects.get("ConfigNamespace", "shop")["spec"]["rollout"];
     assert_eq!(
         rollout["stages"][0]["workloads"],
         json!([{"kind": "Deployment", "name": "web"}])
@@ -337,14 +339,32 @@ fn switch_renames_every_reference_and_keeps_the_files_of_a_volume() {
 }
 
 #[test]
-fn switch_gives_the_config_set_automatic_undo_before_version_4() {
+fn workload_without_a_canary_joins_the_rollout_of_its_projection() {
+    let mut watched = Objects::after_setup();
+    watched.spec()["watch"] = json!({"workloads": [{"kind": "Deployment", "name": "web"}]});
+    watched.switch();
+    for mut objects in [watched, Objects::with_projection_rollout()] {
+        let workloads = &objects.spec()["projections"][0]["rollout"]["stages"][0]["workloads"];
+        assert_eq!(*workloads, json!([{"kind": "Deployment", "name": "web"}]));
+        assert!(objects.spec()["rollout"].is_null());
+    }
+}
+
+#[test]
+fn switch_gives_the_config_set_automatic_undo_if_the_teams_window_is_short() {
+    let with_short_window = || {
+        let mut objects = Objects::after_setup();
+        objects.spec()["workflow"] = json!({"defaultUndoWindow": "5m"});
+        objects
+    };
     let options = |objects: &mut Objects| {
         let spec = &objects.get("ConfigSet", "shop")["spec"];
         json!([spec["undoWindow"], spec["autoUndo"], spec["reason"]])
     };
     let moving = json!([null, null, "Move Deployment web from its ConfigMaps"]);
     assert_eq!(options(&mut Objects::after_setup()), moving);
-    let mut objects = Objects::after_switch();
+    let mut objects = with_short_window();
+    objects.switch();
     assert_eq!(options(&mut objects), json!(["1h", true, null]));
     objects.get("ConfigSet", "shop")["spec"] = json!({"namespaceRef": {"name": "shop"}, "values": {"LEVEL": "info"}});
     assert_eq!(objects.plan(ARGS).switch, [], "the team may turn it off");
@@ -356,7 +376,7 @@ fn switch_gives_the_config_set_automatic_undo_before_version_4() {
     objects.write(plan.switch.into_iter().map(Write::Patch));
     assert_eq!(options(&mut objects), json!([null, null, null]));
 
-    let mut objects = Objects::after_setup();
+    let mut objects = with_short_window();
     objects.project();
     objects.get("ConfigSet", "shop")["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "apps"});
     let plan = objects.plan(ARGS);
@@ -367,7 +387,7 @@ fn switch_gives_the_config_set_automatic_undo_before_version_4() {
 
 #[test]
 fn switch_turns_on_undo_for_every_change_and_leaves_approvals_inherited() {
-    let mut objects = Objects::at_version_4();
+    let mut objects = Objects::after_setup();
     assert_eq!(objects.plan(ARGS).setup, [], "the move itself cannot be undone");
     objects.project();
     let workflow = json!({"autoUndo": true, "defaultUndoWindow": "1h"});
@@ -401,7 +421,7 @@ fn switch_keeps_the_workflow_of_the_team() {
         ),
         (json!({"autoUndo": false}), json!([{"autoUndo": false}, null])),
     ] {
-        let mut objects = Objects::at_version_4();
+        let mut objects = Objects::after_setup();
         objects.get("ConfigNamespace", "shop")["spec"]["workflow"] = own;
         objects.switch();
         assert_eq!(objects.undo_settings(), expected);
@@ -410,7 +430,7 @@ fn switch_keeps_the_workflow_of_the_team() {
 
 #[test]
 fn deployment_without_its_own_pods_gets_a_warning_and_no_undo() {
-    let (mut idle, mut referenced) = (Objects::at_version_4(), Objects::after_setup());
+    let (mut idle, mut referenced) = (Objects::after_setup(), Objects::after_setup());
     idle.get("Deployment", "web")["spec"]["replicas"] = json!(0);
     referenced
         .0
@@ -498,7 +518,7 @@ fn stateful_set_is_switched_and_gets_undo_only_if_it_replaces_its_pods() {
         (json!({"rollingUpdate": {"partition": 1}}), Some("lower it to 0")),
         (json!({"type": "OnDelete"}), Some("when you delete it")),
     ] {
-        let (mut objects, line) = (Objects::at_version_4(), "/teams/shop sts/web --restart");
+        let (mut objects, line) = (Objects::after_setup(), "/teams/shop sts/web --restart");
         let web = objects.get("Deployment", "web");
         (web["kind"], web["spec"]["updateStrategy"]) = (json!("StatefulSet"), strategy);
         objects.project();
@@ -514,7 +534,7 @@ fn stateful_set_is_switched_and_gets_undo_only_if_it_replaces_its_pods() {
         let pod = &objects.get("StatefulSet", "web")["spec"]["template"]["spec"];
         assert_eq!(pod["volumes"][0]["configMap"]["name"], "shop-live");
         let spec = &objects.get("ConfigNamespace", "shop")["spec"];
-        let workloads = &spec["projections"][0]["rollout"]["stages"][0]["workloads"];
+        let workloads = &spec["rollout"]["stages"][0]["workloads"];
         assert_eq!(*workloads, json!([{"kind": "StatefulSet", "name": "web"}]));
         assert_eq!(spec["workflow"].is_object(), warning.is_none());
     }
@@ -528,7 +548,7 @@ fn second_run_writes_nothing_after_later_edits() {
     let spec = &mut objects.get("ConfigNamespace", "shop")["spec"];
     spec["roles"] =
         json!({"viewer": ["user:eve"], "publisher": ["group:devs", "group:leads"], "admin": ["group:owners"]});
-    spec["projections"][0]["rollout"]["bake"] = json!("1h");
+    spec["rollout"]["bake"] = json!("1h");
     for line in [
         ARGS,
         &format!("{ARGS} --configmap env"),
@@ -553,7 +573,7 @@ fn other_subjects_and_delegations_are_kept() {
     assert_eq!(names, ["owners", "leads", "devs", "interns"]);
     let spec = &objects.get("ConfigNamespace", "shop")["spec"];
     assert_eq!(spec["roles"]["editor"], json!(["group:devs", "group:interns"]));
-    assert!(spec["projections"][0]["rollout"].is_object());
+    assert!(spec["rollout"].is_object());
 
     objects.0.retain(|it| it["kind"] != "ConfigNamespace");
     objects.write(objects.plan("/tools --editors devs").setup);
@@ -585,7 +605,7 @@ fn second_deployment_adds_its_keys_and_joins_the_rollout() {
     objects.write(plan.setup.into_iter().chain(plan.switch.into_iter().map(Write::Patch)));
     let values = &objects.get("ConfigSet", "shop")["spec"]["values"];
     assert_eq!((&values["QUEUE"], &values["ZIP"]), (&json!("mail"), &json!("01234")));
-    let rollout = &objects.get("ConfigNamespace", "shop")["spec"]["projections"][0]["rollout"];
+    let rollout = &objects.get("ConfigNamespace", "shop")["spec"]["rollout"];
     assert_eq!(rollout["stages"][0]["workloads"][1]["name"], "worker");
 }
 
@@ -683,7 +703,7 @@ fn merged_keys_do_not_change_a_variable() {
     let mut objects = Objects::new();
     objects.pod()["containers"][0]["envFrom"] =
         json!([{"configMapRef": {"name": "env"}, "prefix": "A_"}, {"configMapRef": {"name": "files"}, "prefix": "B_"}]);
-    let notes = objects.plan(ARGS).notes.join("\n");
+    let notes = objects.plan(ARGS).notes.join("\n") + "\n";
     assert!(
         notes.contains("variables: A_app.yaml, A_logo, B_LEVEL, B_ZIP\n"),
         "{notes}"

@@ -4,7 +4,6 @@
 //! that the team can turn it off.
 
 use super::config_namespace::Undo;
-use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_api::ids::Period;
 use confman_api::rollout_settings::{DEFAULT_BAKE, DEFAULT_SOAK};
 use confman_crds::ConfigNamespace;
@@ -56,16 +55,12 @@ pub(super) fn choose(
     let own_window = workflow.and_then(|it| Period::parse(it.default_undo_window.as_deref()?).ok());
     // The workflow is preferred, because it covers every change. If it cannot be used, the ConfigSet asks for the undo
     // of its own edits. A reader has no ConfigSet, and then gets none.
-    let obstacle =
-        if canary != Canary::Planned && state.cluster_version() < Some(i32::from(COMPOSABLE_SETTINGS_VERSION)) {
-            format!("needs cluster version {COMPOSABLE_SETTINGS_VERSION}")
-        } else if own_window.is_some_and(|own| own < MIN_UNDO_WINDOW) {
-            format!("needs a defaultUndoWindow of {MIN_UNDO_WINDOW} to outlast a rollout")
-        } else {
-            notes.extend(short_window_warning(input, own_window.unwrap_or(window)));
-            return Undo::Workflow(window);
-        };
+    if own_window.is_none_or(|own| own >= MIN_UNDO_WINDOW) {
+        notes.extend(short_window_warning(input, own_window.unwrap_or(window)));
+        return Undo::Workflow(window);
+    }
 
+    let obstacle = format!("needs a defaultUndoWindow of {MIN_UNDO_WINDOW} to outlast a rollout");
     if input.args.reader {
         notes.push(format!(
             "a failed change is withheld, but not undone: spec.workflow.autoUndo {obstacle}"

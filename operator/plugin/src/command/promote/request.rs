@@ -119,11 +119,6 @@ fn print_conflicts(found: &[PromotionConflictView]) {
 }
 
 fn to_failure(context: &Context, view: &EffectiveView, request: &str, error: &ClientError) -> Failure {
-    // The namespace has just been read, so it is the route that is missing.
-    let failure = if error.problem().is_some_and(|problem| problem.status == 404) {
-        FailureKind::Rejected.with_message("--request needs nodes of 0.6 or later; name the keys to copy instead")
-    } else {
-        view.nodes.to_failure(&format!("promote {request}"), error)
-    };
+    let failure = view.nodes.to_failure(&format!("promote {request}"), error);
     name_context(context.name.as_deref(), failure)
 }

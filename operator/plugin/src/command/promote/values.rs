@@ -109,7 +109,7 @@ pub(super) async fn select(
         request: None,
         keys: changes.keys().cloned().collect(),
     };
-    // Nodes before 0.6 cannot tell how far a value got. The preview then says that it is unknown.
+    // How far a value got is only advice. If it cannot be read, the preview says that it is unknown.
     let source = from.nodes.client.promotion_source(&body).await.unwrap_or_default();
     let verb = if keys.is_empty() { "leaves out" } else { "copies" };
     Ok(Selection {

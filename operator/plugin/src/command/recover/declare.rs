@@ -85,7 +85,7 @@ fn origin_of(recovery: &Recovery, object: &ConfigNamespace) -> Origin {
     }
 }
 
-/// Whether a cluster has accepted the whole of the present spec. Operators before 0.7.0 did not record that.
+/// Whether a cluster has accepted the whole of the present spec. A status stored before 0.7.0 does not say.
 fn was_accepted(object: &ConfigNamespace) -> bool {
     let accepted = object.status.as_ref().and_then(|status| status.accepted_generation);
     accepted.is_some() && accepted == object.metadata.generation

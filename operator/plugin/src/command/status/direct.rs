@@ -8,6 +8,7 @@ use serde_json::json;
 use super::{NODE_HEADINGS, health_cells, now, query_node_status, time_warning};
 use crate::client::connection::Options;
 use crate::client::nodes::NodeConnection;
+use crate::client::version;
 use crate::failure::Failure;
 use crate::objects::ownership;
 use crate::output::suggestion::KUBECTL_CONFMAN;
@@ -19,7 +20,7 @@ use crate::standby::{self, Standby};
 pub(super) async fn run(options: &Options) -> Result<(), Failure> {
     let nodes = NodeConnection::connect_direct(options)?;
     let health = query_node_status(&nodes).await;
-    let (requests, on_standby) = match Box::pin(list_changes(&nodes)).await {
+    let (requests, on_standby) = match Box::pin(list_changes(&nodes, health.as_ref().ok())).await {
         Ok(changes) => changes,
         Err(failure) => {
             // The nodes' health may explain the failure.
@@ -65,7 +66,13 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
 }
 
 /// Lists the open requests and, apart from them, the approved standby changes.
-async fn list_changes(nodes: &NodeConnection) -> Result<(Vec<PublishRequestItem>, Vec<Standby>), Failure> {
+async fn list_changes(
+    nodes: &NodeConnection,
+    health: Option<&ClusterStatusView>,
+) -> Result<(Vec<PublishRequestItem>, Vec<Standby>), Failure> {
+    if let Some(status) = health {
+        version::check_nodes(&nodes.cluster, status)?;
+    }
     let mut requests = inbox::list_open(nodes, RequestFilter::default()).await?;
     let on_standby = standby::list_with_details(nodes, None).await?;
     requests.retain(|request| on_standby.iter().all(|it| it.id != request.id));

@@ -21,8 +21,6 @@ pub(super) async fn fetch(nodes: &NodeConnection, shows_health: bool) -> Vec<Now
             }
             view.items
         }
-        // Nodes before 0.5.0 have no such list.
-        Err(error) if error.is_not_found() => Vec::new(),
         Err(error) => {
             print_notice(&sanitize(&format!(
                 "warning: cannot read what is going on now: {error}"

@@ -28,9 +28,9 @@ use crate::text::comma_separated;
 
 type Files<'s> = BTreeMap<&'s str, &'s [u8]>;
 
-/// Whether the projection `NAME-live` has a `rollout` of its own, the older alternative to `spec.rollout`. Such a
+/// Whether the projection `NAME-live` has a `rollout` of its own, the alternative to `spec.rollout`. Such a
 /// rollout restarts only the workloads that use its own `ConfigMap`.
-pub(super) fn has_legacy_rollout(input: &Input, state: &State) -> bool {
+pub(super) fn has_projection_rollout(input: &Input, state: &State) -> bool {
     state
         .projection(&input.projection_name())
         .is_some_and(|it| it.rollout.is_some())

@@ -69,7 +69,7 @@ pub(super) fn select<'s>(
         // An obstacle keeps it from being adopted, such as `immutable: true` or the hash suffix of Kustomize.
         let obstacle = repository::obstacle(input, state, map);
         // Pointing the workload back adopts nothing, so no obstacle applies to it.
-        let can_reconnect = obstacle.is_none() || reconnect::has_legacy_rollout(input, state);
+        let can_reconnect = obstacle.is_none() || reconnect::has_projection_rollout(input, state);
         // `readopt::is_stale` finds content that contradicts its published folder. `reconnect::is_stale` finds content
         // whose keys moved to `NAME-live` earlier. Either gets the published values, whereas a new one has its content
         // published.

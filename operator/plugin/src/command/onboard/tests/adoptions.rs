@@ -11,11 +11,6 @@ use super::{ARGS, ExistingPath, Input, Objects, Step, Write, input, next_step, p
 pub(super) const ADOPT: &str = "/teams/shop web --editors devs --reviewers leads --adopt";
 
 impl Objects {
-    pub(super) fn at_version_6(mut self) -> Self {
-        self.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": 6});
-        self
-    }
-
     pub(super) fn add_sharer(&mut self, kind: &str, metadata: &Value) {
         let mut spec = json!({"template": {"spec": {"volumes": [{"name": "v", "configMap": {"name": "env"}}]}}});
         if kind == "CronJob" {
@@ -43,7 +38,7 @@ impl Objects {
         self.switch();
         self.get("ConfigMap", "shop-live")["data"]["LEVEL"] = json!("debug");
         *self.get("Deployment", "web") = original;
-        self.at_version_6()
+        self
     }
 
     pub(super) fn adoption_step(&self) -> Step {
@@ -65,8 +60,7 @@ impl Objects {
 
 #[test]
 fn adoption_keeps_config_maps_apart_and_changes_no_pod_template() {
-    Objects::new().assert_refused(&input(ADOPT), "needs cluster version 6");
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     objects.get("ConfigMap", "files")["data"]["LEVEL"] = json!("debug");
     let printed = print::to_yaml(&input(ADOPT), &objects.state(), &objects.plan(ADOPT)).expect("YAML");
     assert!(
@@ -96,7 +90,7 @@ fn adoption_keeps_config_maps_apart_and_changes_no_pod_template() {
 
 #[test]
 fn sharers_are_named_and_join_the_rollout() {
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     let owner = json!({"apiVersion": "batch/v1", "kind": "CronJob", "name": "report", "uid": "1"});
     objects.add_sharer("CronJob", &json!({"name": "report"}));
     objects.add_sharer("Job", &json!({"name": "report-1", "ownerReferences": [owner]}));
@@ -132,7 +126,7 @@ fn move_names_who_keeps_the_old_config_map_and_reloader() {
 
 #[test]
 fn values_overflow_into_further_config_sets() {
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     for number in 0..2000 {
         objects.get("ConfigMap", "env")["data"][format!("K{number}")] = json!("1");
     }
@@ -156,7 +150,7 @@ fn unadoptable_config_map_gets_the_change_for_its_repository() {
         ),
         ("app", json!({"data": {"k".repeat(249): ""}}), "Shorten either"),
     ] {
-        let mut objects = Objects::new().at_version_6();
+        let mut objects = Objects::new();
         objects.add_config_map(name, map);
         objects.pod()["volumes"][0]["configMap"]["name"] = json!(name);
         objects.assert_noted(ADOPT, fragment);
@@ -166,7 +160,7 @@ fn unadoptable_config_map_gets_the_change_for_its_repository() {
 
 #[test]
 fn deployers_are_noted() {
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "argocd-controller"}]);
     objects.assert_noted(ADOPT, "name: env, jsonPointers: [/data, /binaryData]");
     objects.assert_noted(ADOPT, "only at the next sync");
@@ -177,7 +171,7 @@ fn deployers_are_noted() {
 
 #[test]
 fn disconnected_workload_gets_the_published_values_without_an_import() {
-    let mut objects = Objects::new().at_version_6().disconnect();
+    let mut objects = Objects::new().disconnect();
     objects.assert_noted(ADOPT, "these keys change: LEVEL");
     let setup = objects.plan(ADOPT).setup;
     assert_eq!(
@@ -209,7 +203,7 @@ fn disconnected_workload_gets_the_published_values_without_an_import() {
 
 #[test]
 fn only_source_gets_later_keys_and_loses_none() {
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     objects.pod()["volumes"] = json!([]);
     let mut objects = objects.disconnect();
     objects.get("ConfigMap", "shop-live")["data"]["OFF"] = json!("true");
@@ -220,7 +214,9 @@ fn only_source_gets_later_keys_and_loses_none() {
 
 #[test]
 fn workload_of_a_projection_rollout_is_pointed_back() {
-    let mut objects = Objects::new().disconnect();
+    let mut objects = Objects::with_projection_rollout();
+    *objects.get("Deployment", "web") = Objects::new().get("Deployment", "web").clone();
+    objects.get("ConfigMap", "shop-live")["data"]["LEVEL"] = json!("debug");
     objects.write(objects.plan(ADOPT).repairs.into_iter().map(Write::Patch));
     assert_eq!(objects.pod()["volumes"][0]["configMap"]["name"], "shop-live");
     objects.assert_settled(ADOPT);
@@ -228,7 +224,7 @@ fn workload_of_a_projection_rollout_is_pointed_back() {
 
 #[test]
 fn only_adoption_labels_the_namespace_also_for_an_existing_team() {
-    for objects in [Objects::new().at_version_6(), Objects::after_switch().at_version_6()] {
+    for objects in [Objects::new(), Objects::with_projection_rollout()] {
         assert!(!objects.plan(ARGS).labels_namespace);
         let mut state = objects.state();
         let printed = print::to_yaml(&input(ADOPT), &state, &objects.plan(ADOPT)).expect("YAML");
@@ -244,7 +240,7 @@ fn only_adoption_labels_the_namespace_also_for_an_existing_team() {
 #[test]
 fn only_a_directory_without_pod_admission_lacks_a_canary() {
     for (is_disabled, sub_path, is_noted) in [(true, "", true), (true, "logo", false), (false, "", false)] {
-        let mut objects = Objects::new().at_version_6();
+        let mut objects = Objects::new();
         objects.pod()["containers"][0]["volumeMounts"] = json!([{"name": "etc", "subPath": sub_path}]);
         let mut state = objects.state();
         state.pod_admission.is_disabled = is_disabled;
@@ -265,7 +261,7 @@ impl Objects {
 fn reload_marks_only_the_named_workload_and_needs_a_directory() {
     let line = format!("{ADOPT} --reload");
     assert!(input(&line).command("--approve").ends_with("--reload --approve"));
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     objects.add_sharer("Deployment", &json!({"name": "api"}));
     objects.assert_refused(&input(&format!("{line} --configmap env")), "mounts no directory");
     objects.assert_noted(&line, "refuses a reload");
@@ -285,7 +281,7 @@ fn restart_with_downtime_is_turned_on_only_on_request() {
         ("StatefulSet", 2, Value::Null, false),
         ("Rollout", 1, Value::Null, false),
     ] {
-        let mut objects = Objects::new().at_version_6();
+        let mut objects = Objects::new();
         let web = objects.get("Deployment", "web");
         web["kind"] = json!(kind);
         web["spec"]["replicas"] = json!(replicas);
@@ -307,7 +303,7 @@ fn restart_with_downtime_is_turned_on_only_on_request() {
 
 #[test]
 fn sharer_with_downtime_stays_out_of_the_rollout() {
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     objects.add_sharer("StatefulSet", &json!({"name": "db"}));
     objects.finish_adoption("/teams/shop deployment/web --editors devs --adopt --restart");
     let expected = json!([{"kind": "Deployment", "name": "web"}]);
@@ -317,7 +313,7 @@ fn sharer_with_downtime_stays_out_of_the_rollout() {
 
 #[test]
 fn move_turns_on_no_restart_with_downtime() {
-    let mut objects = Objects::after_setup().at_version_6();
+    let mut objects = Objects::after_setup();
     objects.get("Deployment", "web")["spec"]["strategy"] = json!({"type": "Recreate"});
     assert!(objects.switch().contains("--restart to accept the downtime"));
     assert!(objects.spec()["rollout"].is_null());
@@ -326,7 +322,7 @@ fn move_turns_on_no_restart_with_downtime() {
 #[test]
 fn argo_rollout_joins_the_stage_instead_of_its_deployment() {
     for target in ["rollout/web", "deployment/web", "web", "ds/agent"] {
-        let mut objects = Objects::new().at_version_6();
+        let mut objects = Objects::new();
         objects.get("Deployment", "web")["spec"]["replicas"] = json!(0);
         objects.0.push(
             json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "web"},
@@ -358,7 +354,7 @@ impl Objects {
 
 #[test]
 fn unmoved_config_map_of_a_connected_workload_keeps_its_content() {
-    let mut objects = Objects::after_setup().at_version_6();
+    let mut objects = Objects::after_setup();
     objects.switch();
     objects.add_sidecar("app.yaml");
     assert_eq!(objects.plan(ADOPT).awaited_maps, ["sidecar"]);
@@ -367,7 +363,7 @@ fn unmoved_config_map_of_a_connected_workload_keeps_its_content() {
 
 #[test]
 fn config_maps_that_differ_in_a_shared_key_are_reconnected_only_by_name() {
-    let mut objects = Objects::new().at_version_6().disconnect();
+    let mut objects = Objects::new().disconnect();
     objects.add_sidecar("app.yaml");
     objects.assert_refused(&input(ADOPT), "app.yaml differs between ConfigMaps files and sidecar");
     let line = format!("{ADOPT} --configmap env --configmap files");
@@ -378,7 +374,7 @@ fn config_maps_that_differ_in_a_shared_key_are_reconnected_only_by_name() {
 
 #[test]
 fn new_folder_limits_no_projection_to_its_files() {
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     objects.pod()["volumes"] = json!([]);
     let mut objects = objects.disconnect();
     objects.add_sidecar("proxy.yaml");
@@ -404,7 +400,7 @@ fn with_published_level(level: &str) -> Input {
 #[test]
 fn published_folder_wins_only_for_a_workload_in_the_rollout() {
     let published = with_published_level("debug");
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     objects.assert_refused(&published, "env/LEVEL has another value");
     let original = objects.get("ConfigMap", "env").clone();
     objects.finish_adoption(ADOPT);
@@ -426,7 +422,7 @@ fn published_folder_wins_only_for_a_workload_in_the_rollout() {
 
 #[test]
 fn removed_projection_is_added_back_only_if_onboarding_made_it() {
-    let mut objects = Objects::after_setup().at_version_6();
+    let mut objects = Objects::after_setup();
     objects.switch();
     objects.get("ConfigNamespace", "shop")["spec"]["projections"] = json!([]);
     objects.write(objects.plan(ADOPT).setup);
@@ -441,7 +437,7 @@ fn removed_projection_is_added_back_only_if_onboarding_made_it() {
 
 #[test]
 fn offboarded_path_is_adopted_again_unless_it_has_settings() {
-    let objects = Objects::new().at_version_6();
+    let objects = Objects::new();
     let mut returning = with_published_level("info");
     let path = returning.args.path.clone();
     returning.existing_paths.push(ExistingPath {

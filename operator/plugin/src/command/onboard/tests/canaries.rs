@@ -1,17 +1,12 @@
-//! Tests of the canary that a workload gets from cluster version 5.
+//! Tests of the canary that a workload gets.
 
 use serde_json::{Value, json};
 
-use super::{ARGS, Objects, Write, input, print, targets};
+use super::{ARGS, Objects, Write, input, print};
 
 const READER: &str = "/teams/shop web --reader";
 
 impl Objects {
-    fn upgraded(mut self) -> Self {
-        self.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": 5});
-        self
-    }
-
     /// Runs the setup and the switch, checks that nothing is left, and returns the notes.
     pub(super) fn onboard(&mut self, line: &str) -> String {
         self.write(self.plan(line).setup);
@@ -29,7 +24,7 @@ impl Objects {
 
 #[test]
 fn config_map_workload_gets_its_canary_after_the_switch() {
-    let mut objects = Objects::after_setup().upgraded();
+    let mut objects = Objects::after_setup();
     let line = format!("{ARGS} --soak 30s --bake 5m");
     assert!(
         input(&line)
@@ -37,7 +32,7 @@ fn config_map_workload_gets_its_canary_after_the_switch() {
             .ends_with("--soak 30s --bake 5m --approve")
     );
     let plan = objects.plan(&line);
-    assert_eq!(targets(&plan.setup), ["rolebinding/confman-evict"]);
+    assert_eq!(plan.setup, []);
     assert!(!json!(plan.manifests).to_string().contains("stages"));
     assert_eq!(plan.switch.last().expect("a patch").resource.kind, "ConfigNamespace");
 
@@ -58,7 +53,7 @@ fn config_map_workload_gets_its_canary_after_the_switch() {
 
 #[test]
 fn readers_share_a_stage_unless_only_one_restarts() {
-    let mut objects = Objects::with_role().upgraded();
+    let mut objects = Objects::with_role();
     let mut other = objects.get("Deployment", "web").clone();
     objects.onboard(READER);
     assert_eq!(objects.spec()["workflow"]["autoUndo"], true);
@@ -83,9 +78,10 @@ fn readers_share_a_stage_unless_only_one_restarts() {
 #[test]
 fn existing_teams_keep_their_objects_and_learn_what_they_lack() {
     let mut reading = Objects::with_role();
-    assert!(reading.onboard(READER).contains("needs cluster version 5"));
-    for (objects, line) in [(Objects::after_switch(), ARGS), (reading, READER)] {
-        let plan = objects.upgraded().plan(line);
+    reading.onboard(READER);
+    reading.spec()["rollout"] = Value::Null;
+    for (objects, line) in [(Objects::with_projection_rollout(), ARGS), (reading, READER)] {
+        let plan = objects.plan(line);
         assert!(plan.notes.concat().contains("adds no canary"), "{line}");
         assert_eq!((plan.setup, plan.switch), Default::default(), "{line}");
     }
@@ -97,7 +93,7 @@ fn watch_and_final_stage_of_the_team_are_kept() {
         ("watch", json!({"workloads": [{"kind": "Deployment", "name": "web"}]})),
         ("rollout", json!({"stages": [{"name": "all"}]})),
     ] {
-        let mut objects = Objects::with_role().upgraded();
+        let mut objects = Objects::with_role();
         objects.spec()[field] = own;
         let before = objects.spec().clone();
         assert!(objects.onboard(READER).contains("For a canary, "), "{field}");

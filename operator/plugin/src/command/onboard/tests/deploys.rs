@@ -3,22 +3,13 @@
 use serde_json::json;
 
 use super::adoptions::ADOPT;
-use super::{Objects, Step, input, targets};
+use super::{ExistingPath, NamespacePath, Objects, Step, input, targets};
 
 const ACCEPT: &str = "/teams/shop web --editors devs --reviewers leads --adopt --accept-deploys";
 
-fn at_version_7() -> Objects {
-    let mut objects = Objects::new();
-    objects.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": 7});
-    objects
-}
-
 #[test]
 fn new_team_gets_a_request_instead_of_a_config_set() {
-    Objects::new()
-        .at_version_6()
-        .assert_refused(&input(ACCEPT), "needs cluster version 7");
-    let mut objects = at_version_7();
+    let mut objects = Objects::new();
     objects.write(objects.plan(ACCEPT).setup);
     assert!(objects.state().config_set.is_none());
     assert_eq!(
@@ -39,7 +30,7 @@ fn new_team_gets_a_request_instead_of_a_config_set() {
 
 #[test]
 fn keys_leave_the_config_set_unpruned_once_deploys_are_accepted() {
-    let mut objects = at_version_7();
+    let mut objects = Objects::new();
     objects.finish_adoption(ADOPT);
     objects.get("ConfigSet", "shop")["spec"]["prune"] = json!(true);
     objects.write(objects.plan(&format!("{ACCEPT} --configmap env")).setup);
@@ -70,7 +61,7 @@ fn new_path_below_the_teams_own_lets_its_deploys_pass() {
         (true, true, json!(null)),
         (false, false, json!(null)),
     ] {
-        let (mut objects, mut input) = (at_version_7(), input(ACCEPT));
+        let (mut objects, mut input) = (Objects::new(), input(ACCEPT));
         input.must_protect_inherited = must_protect;
         let plan = |objects: &Objects| {
             let mut state = objects.state();
@@ -94,9 +85,13 @@ fn new_path_below_the_teams_own_lets_its_deploys_pass() {
 #[test]
 fn every_mode_lets_the_deploys_above_pass_and_says_from_when() {
     for line in ["/teams/shop", "/teams/shop web", "/teams/shop web --reader", ACCEPT] {
-        for (version, is_owner, waits) in [(7, false, true), (7, true, false), (8, false, false)] {
+        for (is_in_use, is_owner, waits) in [(true, false, true), (true, true, false), (false, false, false)] {
             let (mut objects, mut input) = (Objects::new(), input(line));
-            objects.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": version});
+            input.existing_paths.extend(is_in_use.then(|| ExistingPath {
+                path: NamespacePath::parse("/teams/shop/eu").expect("a path"),
+                owner: None,
+                is_offboarded: false,
+            }));
             input.deploying_ancestor = input.args.path.parent();
             input.is_unreviewed = is_owner;
             let plan = super::plan(&input, &objects.state()).expect("a plan");
@@ -111,7 +106,7 @@ fn every_mode_lets_the_deploys_above_pass_and_says_from_when() {
 
 #[test]
 fn deployer_raises_the_question_unless_the_flag_answers_it() {
-    let mut objects = at_version_7();
+    let mut objects = Objects::new();
     objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "argocd-controller"}]);
     assert_eq!(objects.plan(ADOPT).undecided_maps, ["env"]);
     assert!(objects.plan(&format!("{ACCEPT}=false")).undecided_maps.is_empty());
@@ -121,7 +116,7 @@ fn deployer_raises_the_question_unless_the_flag_answers_it() {
 
 #[test]
 fn gain_of_a_workload_depends_on_its_checksum() {
-    let mut objects = at_version_7();
+    let mut objects = Objects::new();
     objects.assert_noted(ADOPT, "web gains a canary for each change that is made through Confman");
     objects.assert_noted(ACCEPT, "web gains a canary: a deployed edit");
     objects.get("Deployment", "web")["spec"]["template"]["metadata"] =
@@ -135,12 +130,12 @@ fn deployer_that_gets_no_canary_is_named() {
         ("HashiCorp", "env gets no canary: HashiCorp writes it"),
         ("pulumi-kubernetes-1f2e", "enableConfigMapMutable"),
     ] {
-        let mut objects = at_version_7();
+        let mut objects = Objects::new();
         objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": manager}]);
         objects.assert_noted(ACCEPT, fragment);
         objects.assert_noted(&format!("{ACCEPT} --configmap env"), "made through Confman");
     }
-    let mut objects = at_version_7();
+    let mut objects = Objects::new();
     objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "kustomize-controller"}]);
     assert!(!objects.plan(ACCEPT).notes.concat().contains("gets no canary"));
 }
@@ -156,12 +151,12 @@ fn content_of_a_controller_is_adopted_only_by_name() {
         ("HashiCorp", "f:data", 2),
         ("confman-operator", "f:data", 2),
     ] {
-        let mut objects = at_version_7();
+        let mut objects = Objects::new();
         objects.get("ConfigMap", "env")["metadata"]["managedFields"] =
             json!([{"manager": manager, "fieldsV1": {field: {}}}]);
         assert_eq!(objects.plan(ADOPT).awaited_maps.len(), adopted, "{manager}");
     }
-    let mut objects = at_version_7();
+    let mut objects = Objects::new();
     objects.get("ConfigMap", "env")["metadata"]["annotations"] =
         json!({"service.beta.openshift.io/inject-cabundle": "true"});
     objects.assert_noted(ADOPT, "pass --configmap env");
@@ -170,7 +165,7 @@ fn content_of_a_controller_is_adopted_only_by_name() {
 
 #[test]
 fn only_pods_of_unknown_controllers_are_named() {
-    let mut objects = at_version_7();
+    let mut objects = Objects::new();
     for (name, kind) in [("web-1", "ReplicaSet"), ("clone-1", "CloneSet")] {
         let owner = json!({"apiVersion": "v1", "kind": kind, "name": "owner", "uid": "1"});
         objects.add_sharer("Pod", &json!({"name": name, "ownerReferences": [owner]}));
@@ -183,7 +178,7 @@ fn owner_accepts_deploys_unless_told_otherwise() {
     for (flag, count) in [("", 2), (" --accept-deploys=false", 0)] {
         let mut owner = input(&format!("/teams/shop web --adopt{flag}"));
         owner.is_unreviewed = true;
-        let plan = at_version_7().try_plan(&owner).expect("a plan");
+        let plan = Objects::new().try_plan(&owner).expect("a plan");
         assert_eq!((plan.deployed_maps().len(), plan.undecided_maps.len()), (count, 0));
     }
 }

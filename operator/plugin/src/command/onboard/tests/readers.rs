@@ -172,11 +172,15 @@ fn conflicting_pod_template_is_refused() {
 }
 
 #[test]
-fn old_operator_and_refused_tokens_stop_a_reader() {
-    let (mut objects, mut reader) = (Objects::with_role(), input(READER));
+fn reader_waits_for_the_address() {
+    let mut objects = Objects::with_role();
     objects.accept(Value::Null);
-    objects.assert_refused(&reader, "Upgrade the CRDs and the operator");
+    assert!(matches!(objects.reader_step(), Step::Wait(why) if why.contains("no status.connection")));
+}
 
+#[test]
+fn refused_tokens_stop_a_reader() {
+    let mut reader = input(READER);
     let trusting = |url: &str, audience: &str| {
         let mut objects = Objects::new();
         objects.get("ConfmanCluster", "demo")["spec"]["identity"] = json!({"issuers": [{"realm": "kubernetes", "subjects": "serviceAccounts", "url": url, "audiences": [audience]}]});

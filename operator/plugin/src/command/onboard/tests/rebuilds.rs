@@ -9,7 +9,7 @@ use crate::command::onboard::rebuild::add_config_sets;
 
 /// Returns the team's own manifests and the cluster, as they are before the onboarding.
 fn repository() -> Objects {
-    let mut objects = Objects::new().at_version_6();
+    let mut objects = Objects::new();
     objects.add_sharer("DaemonSet", &json!({"name": "agent"}));
     objects.get("DaemonSet", "agent")["apiVersion"] = json!("apps/v1");
     objects.pod()["initContainers"] =
