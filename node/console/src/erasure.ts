@@ -83,7 +83,6 @@ export function purgeObstacles(members: Schemas["ClusterMemberView"][], endId: s
   const endIndex = Number(endId?.split("_")[1] ?? 0);
   return members.flatMap(({ address, report }) => {
     if (!report) return `${address} does not answer.`;
-    if ((report.clusterVersion ?? 1) < 5) return `${address} does not check its files before release 0.5.0.`;
     if (report.lastAppliedIndex < endIndex) return `${address} has not caught up.`;
     const missing = report.purgeMissingBytes ?? 0;
     if (missing > 0) return `${address} lacks ${formatBytes(missing)} of free space: expand its volume.`;

@@ -16,7 +16,7 @@ export function deliveriesInterval(items: { delivery?: Delivery | null }[]): num
   return items.some(({ delivery }) => delivery?.state === "Failed") && LATER_MS;
 }
 
-export function nowInterval(now: Schemas["NowView"] | null | undefined): number {
+export function nowInterval(now: Schemas["NowView"] | undefined): number {
   return now?.items.some(({ kind }) => kind !== "review") ? LIST_MS : LATER_MS;
 }
 

@@ -63,14 +63,6 @@ export async function allPages<T>(
   return items;
 }
 
-/** Reads with a query flag, and again without it if that is refused. `kubectl confman ui` may be newer than the nodes. */
-export function withNewFlag<T>(read: (flag?: "true") => Promise<T>): Promise<T> {
-  return read("true").catch((error: unknown) => {
-    if (hasStatus(error, 400)) return read();
-    throw error;
-  });
-}
-
 export type Pages<T> = UseInfiniteQueryResult<T[]>;
 
 function flatten<T>({ pages }: InfiniteData<Page<T>>): T[] {
@@ -218,9 +210,7 @@ export function usePermanentValues(namespace: string | undefined): UseQueryResul
 
 export function permanentValuesQuery(namespace: string | undefined): QueryExecuteOptions<Values> {
   const read = (cursor?: string): Promise<Page<EffectiveValue>> =>
-    withNewFlag((permanent) =>
-      withNewFlag((failures) => readValues(namespace ?? "/", { cursor, permanent, failures })),
-    );
+    readValues(namespace ?? "/", { cursor, permanent: "true", failures: "true" });
   return {
     ...valuesQuery(namespace),
     queryKey: ["values", namespace, "permanent"],

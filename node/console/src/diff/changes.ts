@@ -171,7 +171,7 @@ export function requestedChanges(request: PublishRequest): RequestedChange[] {
 
 export function changesOf(request: PublishRequest): Change[] {
   const diff = request.review?.diff;
-  // `review.settings` is shown instead. Older nodes lack it, and so do requests that were closed on them.
+  // `review.settings` is shown instead. A request that an early release has closed was stored without it.
   if (request.review?.settings) return [];
   if (request.governance) return governanceChanges(request.governance, diff);
   const entries = diff?.entries ?? [];

@@ -6,7 +6,7 @@ import { Link } from "wouter";
 import { readAudit } from "../api/audit";
 import { api, dataOf, hasStatus } from "../api/client";
 import { useSingleMutation } from "../api/mutation";
-import { allPages, MAX_PAGE, usePages, withNewFlag } from "../api/queries";
+import { allPages, MAX_PAGE, usePages } from "../api/queries";
 import type { Schemas } from "../api/types";
 import { useLogin } from "../auth/login";
 import { shellCommand } from "../commands";
@@ -119,14 +119,13 @@ export function AuditPage(): ReactNode {
   const verification = useSingleMutation({ mutationFn: verifyChain });
   const exporting = useSingleMutation({
     mutationFn: async () => {
-      const exported = await withNewFlag((full) => {
-        const params = {
-          path,
-          query: { ...filter, key: keyParameter(parameters), full },
-          header: { Accept: "application/x-ndjson" },
-        };
-        return dataOf(api.GET("/api/v1/audit/{path}", { params, parseAs: "blob" }));
-      });
+      const params = {
+        path,
+        // `kubectl confman ui` also serves this console for nodes of 0.9, which hide events without these flags.
+        query: { ...filter, key: keyParameter(parameters), full: "true", allTimes: "true", allRequests: "true" },
+        header: { Accept: "application/x-ndjson" },
+      };
+      const exported = await dataOf(api.GET("/api/v1/audit/{path}", { params, parseAs: "blob" }));
       download(`${fileName}.jsonl`, exported);
     },
   });

@@ -58,7 +58,7 @@ export function TakeBackDialog({ id, only, onClose }: DialogProps & { id: string
 function Ways({ request, only, onClose }: DialogProps & { request: PublishRequest }): ReactNode {
   const { config } = useLogin();
   const undoRefusal = !only && request.undoUntil && refusalFor(request, "undo", config.mode);
-  const ways = only ? [only] : (request.actions ?? (undoRefusal ? [] : legacyWays(request))).filter(isWayBack);
+  const ways = only ? [only] : (request.actions ?? []).filter(isWayBack);
   // The choice stays as it was made, so that the button never changes its meaning under the pointer.
   const [chosen, choose] = useState(ways[0]);
   const others = ways.filter((way) => keyOf(way) !== (chosen && keyOf(chosen)));
@@ -118,9 +118,4 @@ function Ways({ request, only, onClose }: DialogProps & { request: PublishReques
 
 function keyOf({ action, namespace }: Action): string {
   return `${action} ${namespace}`;
-}
-
-/** Nodes before 0.5 list no actions, and `kubectl confman ui` must still be able to undo there. */
-function legacyWays({ id, namespace, undoUntil }: PublishRequest): Action[] {
-  return undoUntil ? [{ action: "undo", namespace, request: id, needs: "nobody", command: "" }] : [];
 }

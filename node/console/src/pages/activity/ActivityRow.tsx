@@ -16,7 +16,7 @@ import { capitalized, count } from "../../text";
 import { plainLoosening } from "../../title";
 import { urls } from "../../urls";
 import { ChangedKeys } from "./ChangedKeys";
-import { type Activity, changesValues, kindOf, publishesRequest, rolloutStepOf } from "./changes";
+import { type Activity, changesValues, kindOf, publishesRequest } from "./changes";
 import { RevertButton } from "./RevertButton";
 
 interface Props {
@@ -28,9 +28,8 @@ interface Props {
 }
 
 export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
-  const { namespace, time, author, approvers, reason, request, keys, settings, delivery } = change;
+  const { namespace, time, author, approvers, reason, request, keys, settings, delivery, rolloutStep } = change;
   const [kind, tone] = kindOf(change);
-  const rolloutStep = rolloutStepOf(change);
   const isPublished = publishesRequest(change);
   const replaced = keys.filter((key) => key.replaced).length;
   const isCurrent = delivery && delivery.state !== "Replaced" && delivery.state !== "Ended";

@@ -26,16 +26,6 @@ export function publishesRequest({ action, request }: Activity): boolean {
   return action === "config.published" || (action === "config.unreviewed" && Boolean(request));
 }
 
-export function rolloutStepOf(change: Activity): string | undefined {
-  return change.rolloutStep ?? legacyRolloutStep(change);
-}
-
-/** Nodes before 0.6 send only the comment of the audit event. */
-function legacyRolloutStep({ action, request, reason, settings }: Activity): string | undefined {
-  if (action !== "namespace.updated" || settings || request || !/^rollout[: ]/.test(reason ?? "")) return undefined;
-  return reason?.replace(/^rollout: /, "").replace(/^holding back/, "withheld");
-}
-
 export function kindOf(change: Activity): [label: string, tone?: string] {
   const { action, request, reason, keys, author } = change;
   if (action === "config.published") return ["Published", "done"];
@@ -48,7 +38,7 @@ export function kindOf(change: Activity): [label: string, tone?: string] {
   }
   if (action === "entry.described") return ["Key settings"];
   // The moves of a rollout have no action of their own either.
-  if (rolloutStepOf(change)) return ["Rollout", "info"];
+  if (change.rolloutStep) return ["Rollout", "info"];
   return [action === "namespace.updated" ? "Settings" : action];
 }
 

@@ -97,7 +97,7 @@ export function workflowOf(input: WorkflowInput, { settings }: Namespace): Schem
     keys: linesOf(keys).map((typed) => storedPattern(typed, patterns)),
     subjects: linesOf(subjects).map(subjectOf),
     count: Number(count),
-    // Nodes before 0.5 refuse the field, even if it is false.
+    // The stored rule omits `false`, so an unchanged one must too.
     ...(machines && { machines }),
   }));
   return {

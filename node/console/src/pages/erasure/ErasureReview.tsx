@@ -79,7 +79,7 @@ function Progress({ request }: { request: PublishRequest }): ReactNode {
       </Notice>
     );
   }
-  // If the event cannot be read, as on nodes before 0.5.0, the timeline still shows the nodes' report.
+  // If the event cannot be read, the timeline still shows the nodes' report.
   if (!end?.detail) return null;
   const inUse = end.detail.remainingCopies ?? 0;
   const isPurged = obstacles?.length === 0;

@@ -4,7 +4,6 @@ import { CheckIcon, InboxIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { hasStatus } from "../../api/client";
 import { useRequests } from "../../api/queries";
 import { latestRevisions } from "../../api/revisions";
 import type { RequestItem } from "../../api/types";
@@ -57,8 +56,7 @@ export function Inbox(): ReactNode {
   const ids = new Set([...(waiting.data?.filter(needsDecision) ?? []), ...(ownWaiting.data ?? [])].map(({ id }) => id));
   const badge = waiting.data && `${ids.size}${waiting.hasNextPage || ownWaiting.hasNextPage ? "+" : ""}`;
   const toReview = shown?.filter(({ id }) => !needsMe.some((each) => each.id === id));
-  // An older node does not know the query, and refuses it.
-  const ownError = view === "" && !hasStatus(own.error, 400) ? own.error : undefined;
+  const ownError = view === "" ? own.error : undefined;
 
   return (
     <div className="stack">

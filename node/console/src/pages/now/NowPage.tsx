@@ -21,7 +21,6 @@ export function NowPage(): ReactNode {
 
 function GoingOn(): ReactNode {
   const query = useNow();
-  if (query.data === null) return null;
   if (!query.data) return <Pending query={query} />;
   // The inbox lists the reviews, with their approvals.
   const current = query.data.items.filter(({ kind }) => kind !== "review");

@@ -5,7 +5,7 @@ import { Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
 import { shownProgress, someKeys } from "./notes";
 
-/** How far the values got in `from`. Nodes before 0.6 cannot tell. */
+/** How far the values got in `from`. */
 export function SourceProgress({ from, source }: { from: string; source?: PromotionSource }): ReactNode {
   const progress = source?.progress ?? [];
   const keysByMessage = new Map<string, string[]>();

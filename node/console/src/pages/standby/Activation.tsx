@@ -89,8 +89,7 @@ function Active({ standby, last }: Props & { last?: PublishRequest }): ReactNode
   const [isConfirming, setConfirming] = useState(false);
   const lacksRole = useRefusal(standby.namespace, "publisher") !== undefined;
   const end = last && pendingEnd(last);
-  // Nodes before 0.5 do not report `isActive`.
-  if (!(standby.temporary?.isActive ?? end)) return null;
+  if (!standby.temporary?.isActive) return null;
   return (
     <>
       <div className="row">
