@@ -53,10 +53,8 @@ pub(crate) struct ReaderId {
     pub(crate) principal: String,
     pub(crate) pod: Option<String>,
     pub(crate) protocol: Protocol,
-    /// Part of the identity, so that a pod on TLS hides no plain reader with the same API key. `None` from a node
-    /// before version 0.4.
-    #[serde(default)]
-    pub(crate) tls: Option<bool>,
+    /// Part of the identity, so that a pod on TLS hides no plain reader with the same API key.
+    pub(crate) tls: bool,
 }
 
 /// A reader as one node reports it to another. A reader has a record for each token and address that it has used.
@@ -75,7 +73,7 @@ pub(crate) struct ReaderRecord {
     /// ID of the newest rollout attempt whose changes it was served; 0 for none.
     #[serde(default)]
     pub(crate) attempt: u64,
-    /// True for a person or a tool, to whom no rollout applies. Nodes before version 0.5 do not tell.
+    /// True for a person or a tool, to whom no rollout applies.
     #[serde(default)]
     pub(crate) is_exempt: bool,
 }
@@ -195,7 +193,7 @@ impl ReaderLog {
                     principal: read.principal.to_string(),
                     pod,
                     protocol: read.protocol,
-                    tls: Some(read.is_tls),
+                    tls: read.is_tls,
                 },
                 scope: read.scope,
                 last_read: AtomicI64::new(0),

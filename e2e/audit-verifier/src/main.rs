@@ -60,7 +60,7 @@ fn print_report(report: &Report) -> io::Result<()> {
         writeln!(out, "unreviewed requests: {count}")?;
     }
     if report.hidden > 0 {
-        let remedy = "export / as a root admin, with full=true&allRequests=true&allTimes=true";
+        let remedy = "export / as a root admin, without a filter";
         writeln!(out, "note: hidden events are not counted; {remedy}")?;
     }
     writeln!(out, "head: {}:{}", report.events, report.hash)?;

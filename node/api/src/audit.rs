@@ -60,9 +60,9 @@ pub struct AuditBegin {
     pub cluster_id: ClusterId,
     /// The export shows the events of this namespace and its descendants that the caller may read.
     pub namespace: NamespacePath,
-    /// True if query filters, or the lack of `full=true`, may hide events in `namespace` that the caller may read.
+    /// True if query filters, or a reset of the time, may hide events in `namespace` that the caller may read.
     pub filtered: bool,
-    /// True if no such event is hidden, and `filtered` is set only for the verifier of 0.5.0.
+    /// Only in exports of 0.6 to 0.9: true if no such event is hidden although `filtered` is set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all_versions: bool,
 }
@@ -276,7 +276,7 @@ pub struct AuditChangeSchema {
     /// Digest after the event: of the value, or of a namespace's governance fields.
     new_digest: Option<String>,
     /// If the event looks past ended or unsettled changes: the version that an undo restores, or the one against which a
-    /// published request was submitted. An export shows such an event only with `full=true`.
+    /// published request was submitted.
     rests_on: Option<u64>,
     /// The version that is undone beneath a temporary value. The new version repeats that value, which `restsOn` names.
     undoes: Option<u64>,

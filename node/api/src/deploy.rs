@@ -27,7 +27,7 @@ pub struct DeployRequest {
     /// True if a stage restarts a workload that gets the files over HTTP, or from another `ConfigMap`. The nodes know
     /// the other readers of every stage without `restart`.
     ///
-    /// An operator of release 0.7 leaves it out. It would take a staged deploy back from the `ConfigMap`, so none is staged.
+    /// Without it, no deploy is staged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub has_other_readers: Option<bool>,
 }

@@ -56,7 +56,7 @@ pub struct VersionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
-    /// Who asked for the version: its requester, or whoever wrote, rolled back or undid. Nodes before 0.4 omit it.
+    /// Who asked for the version: its requester, or whoever wrote, rolled back or undid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "user:ada")]
     pub author: Option<Principal>,

@@ -168,7 +168,7 @@ pub struct ClusterGovernanceStatus {
     pub governance_stamp: Option<Digest>,
     /// A requested change that awaits approval.
     pub pending: Option<PendingGovernance>,
-    /// The cluster version. Nodes of version 0.1 omit it.
+    /// The cluster version.
     #[serde(default = "first_version")]
     pub cluster_version: u16,
     /// The paths that still grant roles although their `ConfigNamespace` was deleted.
@@ -228,18 +228,17 @@ pub struct NodeStatus {
     /// Name of the key that the node encrypts secrets with; `None` if it has no usable key.
     #[serde(default)]
     pub sealing_key: Option<String>,
-    /// Whether the node is ready and its state is up to date. Nodes before version 0.4 omit it.
+    /// Whether the node is ready and its state is up to date.
     #[serde(default)]
     pub is_current: bool,
     /// Whether the node's state has not been up to date for several seconds. The node cannot tell whether the others
-    /// have a quorum. Nodes before version 0.4 omit it.
+    /// have a quorum.
     #[serde(default)]
     pub is_cut_off: bool,
-    /// Whether the node serves the public API on its second port, over TLS. Nodes before version 0.4 omit it.
+    /// Whether the node serves the public API on its second port, over TLS.
     #[serde(default)]
     pub serves_https: bool,
-    /// Log index at which the last erasure finished, or another sweep that rewrote history. Nodes before version 0.9
-    /// omit it.
+    /// Log index at which the last erasure finished, or another sweep that rewrote history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purge_index: Option<u64>,
 }

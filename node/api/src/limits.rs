@@ -65,7 +65,7 @@ limits! {
     VALIDATION_TIMEOUT = "validation-time", 5_000, "ms", "How much CPU time validating a change against its descendants' schemas may take.";
     RESTORE_EVENTS_SCANNED = "restore-walk", 100_000, "events", "Most audit events that a namespace and its descendants may have after the time of a restore point.";
     VALUE_DEPTH = "value-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of JSON in a body.";
-    SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";
+    SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema.";
     BODY = "body", 2 * 1024 * 1024, "bytes", "Largest body of a request; a value in base64 fits.";
     BODY_BYTES_IN_FLIGHT = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight: 1/64 of `--memory-limit`. A single principal may use up to half. Other requests wait up to 10 seconds.";
     BODY_TIMEOUT = "body-time", 30_000, "ms", "Timeout for receiving a request body.";

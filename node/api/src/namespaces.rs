@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use self::settings::{FreezeSchema, NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
 use confman_core::cluster::ClusterRecord;
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
@@ -58,7 +57,7 @@ pub struct NamespaceView {
     /// The principal that made the last change.
     #[schema(value_type = String)]
     pub updated_by: Principal,
-    /// The settings in effect, including those inherited from ancestors. Nodes of version 0.1 omit it.
+    /// The settings in effect, including those inherited from ancestors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<EffectiveSettingsView>,
 }
@@ -78,7 +77,7 @@ pub struct EffectiveSettingsView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub freeze: Option<FreezeView>,
     /// Whether the namespace's approvals and freezes also apply to the values that it inherits:
-    /// `workflow.protectInherited`, or the cluster's default. Absent before cluster version 3.
+    /// `workflow.protectInherited`, or the cluster's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
     /// The approver rules of the namespace and of all its ancestors, nearest first.
@@ -153,10 +152,9 @@ impl NamespaceView {
         }
     }
 
-    /// Fills in `protect_inherited`, the effective setting that depends on the version and defaults of `cluster`.
+    /// Fills in `protect_inherited`, the effective setting that depends on the defaults of `cluster`.
     #[must_use]
     pub fn with_cluster_defaults(mut self, cluster: Option<&ClusterRecord>) -> Self {
-        let cluster = cluster.filter(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
         if let Some(effective) = &mut self.effective {
             effective.protect_inherited = cluster.map(|cluster| cluster.protects_inherited(effective.workflow));
         }

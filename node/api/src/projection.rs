@@ -89,8 +89,7 @@ pub struct ProjectionQuery {
     pub format: ProjectionFormat,
     /// Whether to include inherited values.
     pub effective: bool,
-    /// Renders only the nested keys below this folder, without its name. It consists of `[-._a-zA-Z0-9]`. Nodes before
-    /// 0.6.0 answer 400.
+    /// Renders only the nested keys below this folder, without its name. It consists of `[-._a-zA-Z0-9]`.
     pub folder: Option<String>,
 }
 
@@ -116,7 +115,7 @@ pub struct Projection {
     /// changes. `None` if it would be absent or a secret.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub permanent: BTreeMap<String, Option<FileContent>>,
-    /// The store that has answered. Nodes before 0.7.0 omit it.
+    /// The store that has answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreHistory>,
 }
@@ -165,10 +164,10 @@ pub struct Publication {
     pub is_undone: bool,
     /// Whether one of the changed keys now has a later version.
     pub is_replaced: bool,
-    /// How many of the changed keys now have a later version. Nodes before version 0.4 omit it.
+    /// How many of the changed keys now have a later version.
     #[serde(default)]
     pub replaced_keys: usize,
-    /// How many of the replaced keys get its value back when temporary changes end. 0 before cluster version 6.
+    /// How many of the replaced keys get its value back when temporary changes end.
     #[serde(default)]
     pub hidden_keys: usize,
     /// Whether it goes ahead of other changes, and soaks only briefly.
@@ -182,7 +181,7 @@ pub struct Publication {
     pub waits_for_ancestor: bool,
     /// Whether the request was approved with `autoUndo`. Its undo window may have expired.
     pub auto_undo: bool,
-    /// Time of publication. Nodes before version 0.3 omit it.
+    /// Time of publication.
     #[serde(default)]
     pub time: Option<Timestamp>,
     /// Number of changed keys that are not secrets, and so can be projected.
@@ -191,10 +190,10 @@ pub struct Publication {
     /// Number of changed keys that are secrets, which are never projected.
     #[serde(default)]
     pub withheld_keys: usize,
-    /// The changed keys that are neither secrets nor deleted by this entry. Nodes before 0.6.0 omit it.
+    /// The changed keys that are neither secrets nor deleted by this entry.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<ConfigKey>,
-    /// The keys that this entry deletes, except secrets. Nodes up to 0.6.0 omit it.
+    /// The keys that this entry deletes, except secrets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deleted_keys: Vec<ConfigKey>,
 }
@@ -218,10 +217,10 @@ pub struct CompareResponse {
     /// For each key with a temporary value or deletion, whether it returns to what is expected.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub temporary: BTreeMap<ConfigKey, bool>,
-    /// The differing keys that have no value. Nodes before 0.9 omit this.
+    /// The differing keys that have no value.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub absent: BTreeSet<ConfigKey>,
-    /// The last write of each differing key, unless that was temporary. Nodes before 0.9 omit this.
+    /// The last write of each differing key, unless that was temporary.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_writes: BTreeMap<ConfigKey, LastWrite>,
 }
@@ -275,7 +274,7 @@ pub struct NamespaceStatus {
     /// The descendants that block the namespace's deploys, or will once review is on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deploy_warnings: Vec<Warning>,
-    /// The store that has answered. Nodes before 0.7.0 omit it.
+    /// The store that has answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreHistory>,
 }
@@ -304,7 +303,7 @@ pub struct PendingGovernance {
     pub loosens: String,
     /// The principals that have approved so far.
     pub approved_by: Vec<Principal>,
-    /// Time of the last approval by each login. Nodes of version 0.1 omit it.
+    /// Time of the last approval by each login.
     #[serde(default)]
     pub approved_at: BTreeMap<Principal, Timestamp>,
     /// Who must still approve, if the change waits for that to turn review on.

@@ -255,7 +255,7 @@ pub struct ReviewView {
     /// the request publishes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_version: Option<u64>,
-    /// Only for the operator, on a closed request: whether its reason was erased. Nodes before 0.6 omit it.
+    /// Only for the operator, on a closed request: whether its reason was erased.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason_erased: Option<bool>,
     /// Like `reasonErased`, for the comment on a decision or on the undo.
@@ -266,7 +266,7 @@ pub struct ReviewView {
     /// The principals whose approvals currently count, in order.
     #[schema(value_type = Vec<String>)]
     pub approvals_counted: Vec<Principal>,
-    /// The fewest further people who must approve an open request, counting every rule. Nodes before 0.4 omit it.
+    /// The fewest further people who must approve an open request, counting every rule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approvals_missing: Option<usize>,
     /// What the caller's approval of an open request would do.
@@ -737,8 +737,9 @@ pub struct StepView {
     pub machine: bool,
 }
 
-/// Leaves out what released clients would reject: an erasure, and the scope of a settings change.
-fn for_released_clients(mut change: GovernanceChange) -> Option<GovernanceChange> {
+/// Leaves out what other members of the view describe: the scope of a settings change, and an erasure, whose record has
+/// the digests of what it erases.
+fn public_change(mut change: GovernanceChange) -> Option<GovernanceChange> {
     if let GovernanceChange::Settings(settings) = &mut change {
         settings.scope = SettingsScope::All;
     }
@@ -847,7 +848,7 @@ impl PublishRequestView {
         let (to_version, expected_version, governance) = match subject {
             Subject::Key(spec) if spec.is_change_set() => (None, None, None),
             Subject::Key(spec) => (spec.to_version, spec.expected_version, None),
-            Subject::Governance(change) => (None, None, for_released_clients(*change)),
+            Subject::Governance(change) => (None, None, public_change(*change)),
         };
 
         Some(Self {

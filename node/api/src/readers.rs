@@ -72,7 +72,6 @@ pub struct ReaderView {
     /// The protocol used.
     pub protocol: Protocol,
     /// Whether the reads reached the node over TLS. A reader that has used both TLS and plain HTTP is listed twice.
-    /// Nodes before version 0.4 do not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<bool>,
     /// Time of the last read.

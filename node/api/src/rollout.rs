@@ -44,7 +44,7 @@ pub struct RolloutView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub covered: Vec<RolloutChangeView>,
     /// In the response to a decision, the changes that it has moved: request IDs, or `write-INDEX`. Absent while a second
-    /// person is needed, and before cluster version 5.
+    /// person is needed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub decided: Vec<String>,
     /// In the response to an abort, the other changes that have values of the aborted ones.
@@ -244,7 +244,7 @@ pub struct RolloutReaderView {
 pub struct RolloutDecisionBody {
     /// What to do.
     pub action: RolloutAction,
-    /// The change to act on: its request's ID, or `write-INDEX`. Needs cluster version 5. Default: those that have come
+    /// The change to act on: its request's ID, or `write-INDEX`. Default: those that have come
     /// furthest or, for a retry, the failed ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]

@@ -23,7 +23,7 @@ pub const READY_EVENT: &str = "ready";
 pub const RESET_EVENT: &str = "reset";
 /// Name of the event after the last value of a change set; see [`ChangeSetEndView`].
 pub const CHANGE_SET_END_EVENT: &str = "change-set-end";
-/// Name of the workflow event for a comment. Clients before 0.3.0 fail on its action, but skip unknown event names.
+/// Name of the workflow event for a comment.
 pub const COMMENT_EVENT: &str = "comment";
 /// Name of the last event of a stream; see [`ClosedView`].
 pub const CLOSED_EVENT: &str = "closed";

@@ -38,7 +38,7 @@ pub struct WhoamiView {
     /// True if the issuer left the groups out of the token because there are too many; roles granted to groups do not apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub groups_overage: bool,
-    /// Whether the caller counts as a person and so may approve. Absent from nodes of version 0.1.
+    /// Whether the caller counts as a person and so may approve.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub person: Option<bool>,
     /// Why the caller does not count as a person, with the fix if there is one.

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::delegation::Delegations;
 use confman_core::identity::Identity;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath};
@@ -132,7 +132,7 @@ fn initialise() -> Command {
         stamp_key: None,
         identity: Identity::default().with_defaults(),
         delegations: Delegations::default(),
-        initial_version: Some(EFFECTIVE_VIEWS_VERSION),
+        initial_version: Some(NEWEST_VERSION),
     })
 }
 

@@ -9,9 +9,8 @@ use std::time::{Duration, Instant};
 use arc_swap::ArcSwap;
 use confman_api::key_form::is_well_formed;
 use confman_core::api_key::ApiKeyRecord;
-use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
-use confman_core::identity::{Identity, is_spiffe_subject};
+use confman_core::identity::Identity;
 use confman_core::ids::Timestamp;
 use confman_core::login::{LoginToken, LoginTokenError};
 use confman_core::principal::Actor;
@@ -229,11 +228,7 @@ impl Authenticator {
             }
             Credential::ClientCertificate(chain) => {
                 let config = self.current_config();
-                let mut verified = self.client_ca.authenticate(chain, now())?;
-                if self.source.cluster_version() < Feature::SpiffeMachines.version() {
-                    // Older members would ignore the ID, and so apply the same command differently.
-                    verified.login.groups.retain(|group| !is_spiffe_subject(group));
-                }
+                let verified = self.client_ca.authenticate(chain, now())?;
                 Ok(caller_for_login(&config.identity, verified))
             }
             Credential::Operator => Err(LoginError::Operator),

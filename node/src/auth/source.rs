@@ -32,10 +32,6 @@ pub trait AuthSource: Send + Sync {
     fn cluster_id(&self) -> Option<ClusterId> {
         None
     }
-    /// Returns the version whose rules all members know.
-    fn cluster_version(&self) -> u16 {
-        1
-    }
     /// Returns the stamp key with this ID, even if it has expired.
     fn stamp_key(&self, _key_id: &str) -> Option<StampKey> {
         None
@@ -116,10 +112,6 @@ impl AuthSource for StateAuthSource {
 
     fn cluster_id(&self) -> Option<ClusterId> {
         self.state.cluster().map(|cluster| cluster.cluster_id.clone())
-    }
-
-    fn cluster_version(&self) -> u16 {
-        self.state.cluster_version()
     }
 
     fn stamp_key(&self, key_id: &str) -> Option<StampKey> {

@@ -16,7 +16,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_core::causes::with_causes;
-use confman_core::cluster_version::CURRENT_RULES_VERSION;
 use confman_core::digest::Digest;
 use confman_core::hold::Hold;
 use confman_core::ids::{LogPosition, NamespacePath, RequestId, Timestamp};
@@ -216,7 +215,7 @@ impl Schedule {
     /// Returns the cached requests that no longer have enough approvals, and the standby changes whose state has changed,
     /// as the state machine would decide.
     fn unapproved_requests(&mut self, validator: &Validator) -> Result<Vec<RequestId>, ReadError> {
-        if self.waiting.is_empty() || validator.state.cluster_version() < CURRENT_RULES_VERSION {
+        if self.waiting.is_empty() {
             return Ok(Vec::new());
         }
         let current = Recount {

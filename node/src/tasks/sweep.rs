@@ -310,12 +310,8 @@ impl Sweeper {
 }
 
 /// The space that `member` needs to purge its state.
-fn purge_bytes(member: &MemberReport) -> u64 {
-    match member.rewrite_bytes {
-        // Release 0.4 reports no estimate, and writes its state twice.
-        0 => member.state_bytes.saturating_mul(2),
-        bytes => bytes,
-    }
+const fn purge_bytes(member: &MemberReport) -> u64 {
+    member.rewrite_bytes
 }
 
 /// The namespaces that set `allCopies`, each with its limits.

@@ -33,7 +33,7 @@ async fn namespace_with_schema() -> (TempDir, Validator, NamespacePath) {
         "workflow": Workflow { require_approval: false, ..Workflow::REVIEWED },
         "stampKey": null,
         "identity": Identity::default().with_defaults(),
-        "initialVersion": 3,
+        "initialVersion": confman_core::cluster::NEWEST_VERSION,
     }});
     let schema = json!({"properties": {"list": {"items": {"type": "string"}}}});
     let create = Command::PutNamespace(PutNamespace {

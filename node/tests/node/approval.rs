@@ -10,6 +10,6 @@ mod other_teams;
 mod previews;
 pub(crate) mod pull_requests;
 mod revisions;
-mod unreviewed;
+pub(crate) mod unreviewed;
 mod warnings;
 pub(crate) mod workflow;

@@ -3,6 +3,7 @@
 pub(crate) mod access_log;
 pub(crate) mod activity;
 pub(crate) mod audit;
+mod audit_completeness;
 mod audit_values;
 mod change_records;
 mod logs;

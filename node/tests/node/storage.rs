@@ -4,6 +4,5 @@ mod hung_disks;
 mod object_storage;
 mod old_volumes;
 pub(crate) mod recovery;
-mod retention_setting;
 mod room;
 pub(crate) mod sweeps;

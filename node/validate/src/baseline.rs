@@ -11,7 +11,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::cluster_version::Feature;
 use confman_core::entry::{Origin, VersionFailure};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::places::Edits;
@@ -342,9 +341,6 @@ pub fn superseding_version<V: Snapshot>(
     base: u64,
 ) -> Result<Option<u64>, V::Error> {
     let last = last_version(view, namespace, key)?;
-    if !view.has(Feature::UnsettledChanges)? {
-        return Ok((last != base).then_some(last));
-    }
     Ok(match History::new(view).changed_since(namespace, key, base)? {
         Changed::Permanently(layer) if layer.original > base => Some(layer.original),
         // Version `base` was undone, so the key is back at an older value. Report the key's last version.

@@ -87,7 +87,7 @@ impl Validator {
         let Some(text) = own_schema_text(view, proposed)? else {
             return Ok(Vec::new());
         };
-        let schema = self.compile_supported(view, &text)?;
+        let schema = self.compile_schema(view, &text)?;
         let marking = SchemaSet::from_bindings([(Arc::clone(&schema), proposed.schema_bound_at)]);
         if !marking.has_secrets() {
             return Ok(Vec::new());

@@ -66,7 +66,7 @@ impl Validator {
         let Some(text) = own_schema_text(view, namespace)? else {
             return Ok(BindingSummary::default());
         };
-        let schema = self.compile_supported(view, &text)?;
+        let schema = self.compile_schema(view, &text)?;
         let reach = schema.key_reach();
         let set = SchemaSet::from_bindings([(schema, namespace.schema_bound_at)]);
         let summary = BindingSummary {

@@ -11,7 +11,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use confman_core::cluster_version::Feature;
 use confman_core::deploy::{DeployBase, DeployRecord, file_digest, refuse_secret, withheld_from_config_maps};
 use confman_core::effect::Edit;
 use confman_core::ids::ConfigKey;
@@ -84,9 +83,6 @@ fn list_missing_changes<V: Snapshot>(
     withheld: &Withheld,
 ) -> Result<Vec<Arc<Unsettled>>, V::Error> {
     let mut missing = Vec::new();
-    if !view.has(Feature::StagedDeploys)? {
-        return Ok(missing);
-    }
     for unsettled in withheld.changes() {
         let (namespace, index) = (&unsettled.change.namespace, unsettled.change.index);
         let earlier = DeployRecord { namespace, index };

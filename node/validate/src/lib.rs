@@ -83,7 +83,6 @@ pub use self::plain_secrets::is_plain_text;
 use self::relations::Intent;
 pub use self::schemas::{compile_with_references, own_schema_text};
 use self::spec::{http_reviewer, reject_plain_secrets};
-use self::verdict::validates_effective_views;
 use self::violations::ValidationPurpose;
 pub use self::warnings::{
     Switch, may_warn_about_write, projection_layout, shared_folder_warnings, standby_warnings_for_deploy,
@@ -404,7 +403,7 @@ impl Validator {
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
         let entry = view.entry(&command.namespace, &command.key)?;
         let is_flipped = entry.is_some_and(|entry| entry.meta.is_final != command.meta.is_final);
-        if !is_flipped || !validates_effective_views(view)? {
+        if !is_flipped {
             return Ok(None);
         }
         let edit = Edit::Final(&command.key, command.meta.is_final);
@@ -440,7 +439,7 @@ impl Validator {
         let mut compiled = Vec::new();
         for namespace in schema_lineage(iter_lineage(lineage)) {
             if let Some(text) = own_schema_text(view, namespace)? {
-                compiled.push((self.compile_supported(view, &text)?, namespace.schema_bound_at));
+                compiled.push((self.compile_schema(view, &text)?, namespace.schema_bound_at));
             }
         }
         // Each segment of the path counts as a Spring application name. In `/shop/orders`, the schemas thus read the

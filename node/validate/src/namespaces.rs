@@ -21,7 +21,6 @@ use confman_schema::{SchemaSet, limit_violations};
 
 use super::plain_secrets::{self, PlainSecret};
 use super::served::ServedViews;
-use super::verdict::validates_effective_views;
 use super::view_object::ViewObject;
 use super::view_schemas::ViewSchemas;
 use super::violations::{ValidationPurpose, ViolationFinder};
@@ -70,7 +69,7 @@ impl Validator {
         path: &NamespacePath,
         schema_set: &SchemaSet,
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
-        let layers = validated_layers(view, path)?;
+        let layers = inheritance_layers(view.namespaces(), path);
         let mut served = ServedViews::new(self, view);
         let temporary = served.temporary_changes(&Vec::from_iter(&layers))?;
         let changes: Vec<_> = temporary.iter().map(|unsettled| &unsettled.change).collect();
@@ -131,7 +130,7 @@ impl Validator {
         lineage: &[Arc<ConfigNamespace>],
         edit: &Edit<'_>,
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
-        let Some(effect) = Effect::compute_own_view(view, lineage, edit, validates_effective_views(view)?)? else {
+        let Some(effect) = Effect::compute_own_view(view, lineage, edit, true)? else {
             return Ok(Vec::new());
         };
         let schemas = ViewSchemas::new(self, view, &effect)?;
@@ -154,7 +153,7 @@ impl Validator {
         path: &NamespacePath,
         schema_set: &SchemaSet,
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
-        let layers = validated_layers(view, path)?;
+        let layers = inheritance_layers(view.namespaces(), path);
         let mut violations = schema_set.violations(ViewObject::new(self, view).load(layers.iter())?);
         self.mask_violations(view, &layers, schema_set, &mut violations)?;
         let remaining = MAX_VIOLATIONS.saturating_sub(violations.len());
@@ -171,7 +170,7 @@ impl Validator {
         schema: Option<&SchemaBinding>,
     ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
         let lineage = lineage_with_schema(view, path, schema, self.host.cluster_version())?;
-        let layers = validated_layers(view, path)?;
+        let layers = inheritance_layers(view.namespaces(), path);
         let plain = plain_secrets::find(view, &layers, &self.compile_schema_set(view, &lineage)?)?;
         Ok(plain.iter().map(PlainSecret::to_warning).collect())
     }
@@ -195,7 +194,6 @@ impl Validator {
         // Offline, the check of each view reports such secrets. Looking here would read all siblings of each new namespace.
         if self.host.is_offline()
             || !governance.inherit
-            || !validates_effective_views(view)?
             || !grants_new_right(&governance.roles, &ancestors, Action::ReadPublished)
         {
             return Ok(());
@@ -263,16 +261,4 @@ pub(super) fn lineage_with_schema<V: Snapshot>(
     own.schema_bound_at = own.binding_version(schema, cluster_version);
     own.settings.governance.schema = schema.cloned();
     Ok(lineage)
-}
-
-/// Returns the namespaces whose values the schemas of `path` validate, nearest first.
-pub(super) fn validated_layers<V: Snapshot>(
-    view: &V,
-    path: &NamespacePath,
-) -> Result<Vec<NamespacePath>, ValidationError<V::Error>> {
-    Ok(if validates_effective_views(view)? {
-        inheritance_layers(view.namespaces(), path)
-    } else {
-        vec![path.clone()]
-    })
 }

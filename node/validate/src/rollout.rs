@@ -14,7 +14,6 @@
 
 use std::collections::BTreeSet;
 
-use confman_core::cluster_version::Feature;
 use confman_core::deploy::written_together;
 use confman_core::effect::{Edit, inheriting_descendants};
 use confman_core::folder_owner::refuse_partial_handover;
@@ -142,10 +141,10 @@ impl Validator {
         };
         let batches = rollout.batches_for(iter_lineage(&lineage), choice).into_iter();
         for changes in batches.filter(|it| rollout.can_start(it)) {
-            let mut violation = if view.has(Feature::UnsettledChanges)? && !rollout.has_only_undos(&changes) {
-                self.find_invalid_view(view, path, &rollout.after_starting(&changes))?
+            let mut violation = if rollout.has_only_undos(&changes) {
+                self.find_view_broken_by_undos(view, path, &rollout, &changes)?
             } else {
-                self.legacy_find_invalid_view(view, path, &rollout, &changes)?
+                self.find_invalid_view(view, path, &rollout.after_starting(&changes))?
             };
             if violation.is_none() {
                 violation = self.check_retry(view, path, &rollout, &changes)?;
@@ -181,7 +180,7 @@ impl Validator {
             .collect();
         let mut retried = started.clone();
         retried.retain(|change| change.has_failed() && !change.is_activation());
-        if retried.is_empty() || rollout.scope == RolloutScope::Watch || !state.has(Feature::LastingFailures)? {
+        if retried.is_empty() || rollout.scope == RolloutScope::Watch {
             return Ok(None);
         }
 
@@ -309,9 +308,9 @@ impl Validator {
         Ok(None)
     }
 
-    /// Like `find_invalid_view`, for older cluster versions and for a batch of only undos. It compares the values of
-    /// the readers outside and inside the current stage, with and without `batch`.
-    fn legacy_find_invalid_view<V: RolloutSnapshot>(
+    /// Like `find_invalid_view`, for a batch of only undos. It compares the values of the readers outside and inside
+    /// the current stage, with and without `batch`.
+    fn find_view_broken_by_undos<V: RolloutSnapshot>(
         &self,
         view: &V,
         path: &NamespacePath,

@@ -12,7 +12,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use confman_core::cluster_version::CURRENT_RULES_VERSION;
 use confman_core::effect::{Edit, Effect, ViewEffect, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
@@ -29,14 +28,10 @@ use super::{MAX_INLINE_KEYS, ValidationError, Validator};
 use crate::baseline::replaced_values;
 use crate::large_work;
 
-fn cluster_version<V: Snapshot>(state: &V) -> Result<u16, ValidationError<V::Error>> {
-    Ok(state.cluster()?.map_or(0, |cluster| cluster.version))
-}
-
 /// Like [`Effect::may_match_rules_inside`], and also true if the published value is a temporary or failed scalar, and
 /// the older value that it covers is an object or file.
-fn may_match_inside<V: Snapshot>(state: &V, effect: &Effect, version: u16) -> Result<bool, V::Error> {
-    if version < CURRENT_RULES_VERSION || effect.rule_patterns().is_empty() {
+fn may_match_inside<V: Snapshot>(state: &V, effect: &Effect) -> Result<bool, V::Error> {
+    if effect.rule_patterns().is_empty() {
         return Ok(false);
     }
     // The first replacement of a key has its published version. A later one with another version is the covered value.
@@ -51,7 +46,7 @@ fn may_match_inside<V: Snapshot>(state: &V, effect: &Effect, version: u16) -> Re
             return Ok(true);
         }
     }
-    effect.may_match_rules_inside(state, version)
+    effect.may_match_rules_inside(state, state.cluster()?.map_or(0, |cluster| cluster.version))
 }
 
 /// Lists the rollouts in which a failure would change the last good value of an edited key, and so outdate the patterns.
@@ -89,14 +84,10 @@ impl Validator {
         if !above.any(has_rules) && !descendants.iter().any(has_rules) {
             return Ok(false);
         }
-        let version = cluster_version(state)?;
-        if version < CURRENT_RULES_VERSION {
-            return Ok(false);
-        }
         let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
         self.defer_if(!is_small || !descendants.is_empty())?;
         match Effect::compute(state, &lineage(state.namespaces(), namespace), edit)? {
-            Some(effect) => Ok(may_match_inside(state, &effect, version)?),
+            Some(effect) => Ok(may_match_inside(state, &effect)?),
             None => Ok(false),
         }
     }
@@ -113,7 +104,7 @@ impl Validator {
         intent: Intent<'_>,
         started: Stopwatch,
     ) -> Result<Option<BTreeSet<String>>, ValidationError<V::Error>> {
-        if !may_match_inside(state, effect, cluster_version(state)?)? {
+        if !may_match_inside(state, effect)? {
             return Ok(None);
         }
         self.defer_if(true)?;

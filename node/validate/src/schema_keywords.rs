@@ -1,16 +1,16 @@
 //! Tells those who bind a schema which of its keywords would not check what they seem to.
 
-use confman_core::cluster_version::{BindingVersion, Feature};
+use confman_core::cluster_version::BindingVersion;
 use confman_core::effect::Edit;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
 use confman_core::proposal::Command;
-use confman_core::snapshot::Snapshot;
+use confman_core::snapshot::{Snapshot, inheritance_layers};
 use confman_core::warning::Warning;
 use confman_schema::{NamespaceDocument, ParsedValue, SchemaSet};
 
 use super::binding_keys::old_binding_warning;
-use super::namespaces::{lineage_with_schema, validated_layers};
+use super::namespaces::lineage_with_schema;
 use super::schemas::invalid_schema_rejection;
 use super::view_object::ViewObject;
 use super::{MAX_KEYS, ValidationError, Validator, compile_with_references, own_schema_text};
@@ -67,7 +67,7 @@ impl Validator {
         if let Some(own) = lineage.first() {
             // The operator asks on every reconciliation, so this leaves out the search of descendants in `schema_warnings`.
             if let Some(text) = own_schema_text(view, own)? {
-                warnings.extend(self.compile_supported(view, &text)?.warnings(own.schema_bound_at));
+                warnings.extend(self.compile_schema(view, &text)?.warnings(own.schema_bound_at));
             }
             warnings.extend(self.new_secret_warnings(view, own)?);
         }
@@ -81,7 +81,7 @@ impl Validator {
         path: &NamespacePath,
         schemas: &SchemaSet,
     ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
-        let layers = validated_layers(view, path)?;
+        let layers = inheritance_layers(view.namespaces(), path);
         let mut keys = Vec::new();
         if schemas.may_warn_about_members() {
             for layer in &layers {
@@ -127,14 +127,14 @@ impl Validator {
     ) -> Result<(), ValidationError<V::Error>> {
         let current = view.namespace(path)?;
         let is_bound = current.is_some_and(|current| current.settings.governance.schema.as_ref() == schema);
-        if is_bound || self.host.cluster_version() < Feature::SchemaContent.version() {
+        if is_bound {
             return Ok(());
         }
         let compiled = match schema {
             None => return Ok(()),
-            Some(SchemaBinding::Inline(text)) => self.compile_supported(view, text)?,
+            Some(SchemaBinding::Inline(text)) => self.compile_schema(view, text)?,
             Some(SchemaBinding::Stored(reference)) => match view.schema(reference)? {
-                Some(stored) => self.compile_supported(view, &stored.text)?,
+                Some(stored) => self.compile_schema(view, &stored.text)?,
                 // The state machine reports a missing schema.
                 None => return Ok(()),
             },

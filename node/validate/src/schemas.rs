@@ -17,26 +17,20 @@ use confman_schema::{CompiledSchema, SchemaCache};
 use super::{ValidationError, Validator};
 
 impl Validator {
-    /// Compiles `text`, and checks that the cluster version supports it. On an async worker, only uses the cache.
-    pub(super) fn compile_supported<V: Snapshot>(
+    /// Compiles `text`. On an async worker, only uses the cache.
+    pub(super) fn compile_schema<V: Snapshot>(
         &self,
         view: &V,
         text: &str,
     ) -> Result<Arc<CompiledSchema>, ValidationError<V::Error>> {
-        let schema = if self.may_block {
+        Ok(if self.may_block {
             compile_with_references(&self.schemas, view, text)??
         } else {
             let ready = self.schemas.get_cached(Digest::of(text.as_bytes()));
             ready
                 .ok_or(TakesLong)?
                 .map_err(|error| invalid_schema_rejection(&error))?
-        };
-        // A member on an older release may become leader, and must be able to compile every schema.
-        let (needed, version) = (schema.cluster_version(), self.host.cluster_version());
-        if needed > version.max(1) {
-            Err(Rejection::NewerClusterVersion { needed, version })?;
-        }
-        Ok(schema)
+        })
     }
 
     /// Rejects a command that stores or binds an invalid schema.
@@ -48,16 +42,11 @@ impl Validator {
         let Some(text) = schema_text(command) else {
             return Ok(());
         };
-        let compiled = self.compile_supported(view, text);
+        let compiled = self.compile_schema(view, text);
         if matches!(compiled, Err(ValidationError::Refused(_))) && !find_references(text).is_empty() {
             // The compiler's error can reveal the contents of stored schemas. Dry-run first, so that a caller who may
             // not read those schemas gets the state machine's rejection instead.
             self.dry_run(view, command.clone())??;
-            // At cluster version 1, the state machine does not check read access to referenced schemas.
-            let version = self.host.cluster_version();
-            if version < 2 {
-                Err(Rejection::NewerClusterVersion { needed: 2, version })?;
-            }
         }
         compiled.map(drop)
     }

@@ -18,11 +18,10 @@ use confman_core::snapshot::{Snapshot, lineage};
 use confman_core::unsettled::{History, Withheld};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
-use confman_schema::{SECRET_REF, SchemaSet, key_violation};
+use confman_schema::{SECRET_REF, key_violation};
 
 use super::plain_secrets::is_plain_text;
 use super::relations::{Delivery, Intent};
-use super::verdict::validates_effective_views;
 use super::view_schemas::ViewSchemas;
 use super::violations::ValidationPurpose;
 use super::{MAX_INLINE_KEYS, ValidationError, Validator, can_read_namespace};
@@ -70,10 +69,7 @@ impl Validator {
         let Some(request) = view.request(id)? else {
             return Ok(None);
         };
-        // A request without a spec changes governance. Its `final` or `inherit` matters to schemas only once they
-        // validate inherited values, from cluster version 3 on.
-        let is_validated = request.spec().is_some() || validates_effective_views(view)?;
-        let namespace = view.namespace(&request.namespace)?.filter(|_| is_validated);
+        let namespace = view.namespace(&request.namespace)?;
         let unchanged: Vec<_> = request
             .changes()
             .filter(|change| change.is_unchanged)
@@ -141,21 +137,14 @@ impl Validator {
         // With `Intent::ending`, the views of rollouts are checked by leaving this request's change out of them.
         let ended = WithheldChange::for_request(&request);
         let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
-        let mut verdict = self.build_verdict(
+        self.build_verdict(
             view,
             &request.namespace,
             &edit,
             ValidationPurpose::Undo,
             intent,
             &may_read,
-        )?;
-        if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
-            // The live version need not be checked, because an undo is void once one of its keys has changed. Before
-            // cluster version 3, an undo may also change immutable keys.
-            verdict.live_version = None;
-            verdict.violations.retain(|it| !SchemaSet::is_transition_violation(it));
-        }
-        Ok(verdict)
+        )
     }
 }
 

@@ -11,7 +11,6 @@
 
 use std::sync::Arc;
 
-use confman_core::cluster_version::Feature;
 use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, inheriting_descendants, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
@@ -31,11 +30,6 @@ use crate::large_work::InputMeter;
 /// Maximum descendants that inline validation handles.
 const MAX_INLINE_DESCENDANTS: usize = 8;
 
-/// Returns `true` if the cluster version validates effective views, rather than only a namespace's own values.
-pub(super) fn validates_effective_views<V: Snapshot>(state: &V) -> Result<bool, ValidationError<V::Error>> {
-    Ok(state.has(Feature::EffectiveViews)?)
-}
-
 impl Validator {
     /// Returns the verdict on `edit` in `namespace`, or `None` if no schema or final key is involved.
     ///
@@ -51,12 +45,7 @@ impl Validator {
         intent: Intent<'_>,
         may_read: MayRead<'_>,
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
-        let is_effective = validates_effective_views(state)?;
-        let descendants = if is_effective {
-            inheriting_descendants(state, namespace)?
-        } else {
-            Vec::new()
-        };
+        let descendants = inheriting_descendants(state, namespace)?;
         if descendants.len() > MAX_DESCENDANTS {
             Err(effect::too_many_descendants(namespace))?;
         }
@@ -86,12 +75,10 @@ impl Validator {
         let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
         self.defer_if(!is_small || descendants.len() > MAX_INLINE_DESCENDANTS)?;
 
-        // The lineage has only existing namespaces, so it begins with an ancestor if `namespace` is missing. Before
-        // cluster version 3, schemas see no inherited values, hence the `false`.
+        // The lineage has only existing namespaces, so it begins with an ancestor if `namespace` is missing.
         let lineage = lineage(state.namespaces(), namespace);
         let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
-            Some(_) if is_effective => Effect::compute(state, &lineage, edit)?,
-            Some(_) => Effect::compute_own_view(state, &lineage, edit, false)?,
+            Some(_) => Effect::compute(state, &lineage, edit)?,
             None => None,
         };
         let Some(effect) = effect else {
@@ -109,54 +96,39 @@ impl Validator {
         let started = Stopwatch::start();
         let mut finder = ViolationFinder::new(self, state, edit, purpose);
         // Also check what applications get while a rollout withholds other changes, or after a temporary one has ended.
-        if state.has(Feature::UnsettledChanges)? {
-            finder.include_unsettled(effect.own_view(), edit, intent);
-        }
+        finder.include_unsettled(effect.own_view(), edit, intent);
         let report = finder.run(&schemas, may_read)?;
         verdict.violations = report.violations;
 
-        if is_effective {
-            // The state machine does not parse values, so it takes these findings from the verdict (`reach`). They are
-            // the descendants in which a final key overrides another spelling of a setting, and the patterns of
-            // approver rules that match a setting inside an object or file. `None` means that the search was not
-            // needed, and so read nothing. An empty set means that it found nothing, which holds only while the state
-            // that it read is unchanged.
-            let overridden = self.overridden_descendants(state, &effect, edit, started)?;
-            let patterns = self.patterns_matched_inside(state, &effect, edit, intent, started)?;
-            let mut rollouts = report.rollouts.read;
-            if patterns.is_some() {
-                rollouts.extend(rollouts_with_edited_keys(state, &effect)?);
-            }
-            let read_set = ReadSet {
-                cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
-                all_descendants: overridden.is_some(),
-                approver_rules: patterns.is_some(),
-                rollouts,
-            };
-
-            verdict.views = Some(Box::new(ValidatedViews {
-                fingerprint: effect.fingerprint(state, &read_set)?,
-                read: read_set,
-                reach: OverrideImpact {
-                    overridden: overridden.unwrap_or_default(),
-                    merged: self.merged_descendants(state, &effect, edit, started)?,
-                    patterns: patterns.unwrap_or_default(),
-                },
-                forbids_undo: report.forbids_undo,
-                conflicts: report.rollouts.conflicts,
-            }));
-        } else {
-            // Only a single-key edit records the live version. A change set whose keys have changed is superseded
-            // before its verdict is used.
-            let keys: Vec<_> = effect.own_view().keys().collect();
-            if let [only] = keys.as_slice() {
-                verdict.live_version = Some(only.before().map_or(0, |origin| origin.version));
-            }
-            // A schema that relates keys has read all of them, so any write to the namespace outdates the verdict.
-            if !active.schema_set.is_property_only() {
-                verdict.content_revision = Some(state.content_revision(namespace)?);
-            }
+        // The state machine does not parse values, so it takes these findings from the verdict (`reach`). They are
+        // the descendants in which a final key overrides another spelling of a setting, and the patterns of
+        // approver rules that match a setting inside an object or file. `None` means that the search was not
+        // needed, and so read nothing. An empty set means that it found nothing, which holds only while the state
+        // that it read is unchanged.
+        let overridden = self.overridden_descendants(state, &effect, edit, started)?;
+        let patterns = self.patterns_matched_inside(state, &effect, edit, intent, started)?;
+        let mut rollouts = report.rollouts.read;
+        if patterns.is_some() {
+            rollouts.extend(rollouts_with_edited_keys(state, &effect)?);
         }
+        let read_set = ReadSet {
+            cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
+            all_descendants: overridden.is_some(),
+            approver_rules: patterns.is_some(),
+            rollouts,
+        };
+
+        verdict.views = Some(Box::new(ValidatedViews {
+            fingerprint: effect.fingerprint(state, &read_set)?,
+            read: read_set,
+            reach: OverrideImpact {
+                overridden: overridden.unwrap_or_default(),
+                merged: self.merged_descendants(state, &effect, edit, started)?,
+                patterns: patterns.unwrap_or_default(),
+            },
+            forbids_undo: report.forbids_undo,
+            conflicts: report.rollouts.conflicts,
+        }));
 
         Ok(Some(verdict))
     }

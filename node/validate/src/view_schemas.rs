@@ -77,7 +77,7 @@ impl<'e> ViewSchemas<'e> {
                         let Some(text) = own_schema_text(state, owner)? else {
                             continue;
                         };
-                        compiled.push((validator.compile_supported(state, &text)?, owner.schema_bound_at));
+                        compiled.push((validator.compile_schema(state, &text)?, owner.schema_bound_at));
                         *vacant.insert(compiled.len() - 1)
                     }
                 };

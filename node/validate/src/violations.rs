@@ -7,7 +7,6 @@
 
 use std::collections::BTreeMap;
 
-use confman_core::cluster_version::Feature;
 use confman_core::effect::{Edit, KeyEffect, Origin, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, Violation};
@@ -284,9 +283,9 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
 
     /// Returns whether a violation is new unless the last good view has it. An activation, undo or expiry was approved
     /// earlier, and is compared with what it replaces.
-    fn compares_with_last_good(&self, publication: &Publication<'_>) -> Result<bool, V::Error> {
+    fn compares_with_last_good(&self, publication: &Publication<'_>) -> bool {
         let is_staged = matches!(publication.intent.delivery, Delivery::Ordinary | Delivery::Urgent);
-        Ok(is_staged && self.purpose == ValidationPurpose::Write && self.state.has(Feature::LastingFailures)?)
+        is_staged && self.purpose == ValidationPurpose::Write
     }
 
     /// For schemas about single keys, returns the last good values of the written keys that are unsettled.
@@ -298,7 +297,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
         let Some(publication) = self.publication.as_ref().filter(|_| schemas.is_property_only()) else {
             return Ok(Vec::new());
         };
-        if !self.compares_with_last_good(publication)? {
+        if !self.compares_with_last_good(publication) {
             return Ok(Vec::new());
         }
         let changed = view.keys().filter(|key| key.changes_origin()).map(KeyEffect::key);
@@ -318,7 +317,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             return Ok(None);
         };
         self.validator.pin_validators(&mut self.pinned, schemas)?;
-        let compares_with_last_good = self.compares_with_last_good(publication)?;
+        let compares_with_last_good = self.compares_with_last_good(publication);
         let mut relations = Relations {
             views: &mut self.views,
             findings: &mut self.findings,

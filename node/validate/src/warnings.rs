@@ -27,7 +27,6 @@ mod unsettled;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use confman_core::cluster_version::Feature;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -46,7 +45,6 @@ pub use self::standby::{standby_warnings_for_deploy, standby_warnings_for_final,
 pub use self::switch::Switch;
 use super::baseline::Baseline;
 use super::relations::Intent;
-use super::verdict::validates_effective_views;
 use super::{Gate, MayRead, ValidationError, Validator};
 
 /// Maximum namespaces or outputs that a message names; the rest are counted.
@@ -172,13 +170,8 @@ impl Validator {
         let gate = Gate::new(view, self);
         let mut baseline = Baseline::new(&gate, effect.own_view().path())?;
         // A file may have had such text since before this rule, which must not hold up an urgent fix or an activation.
-        let checks_portability = intent.is_ordinary() && view.has(Feature::PortableText)?;
-        let mut warnings = self.blocking_warnings(&mut baseline, edit, &effect, may_read, checks_portability)?;
-        if !validates_effective_views(view)? {
-            // Before cluster version 3, a deletion is not compared with the inherited value that it reveals.
-            let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
-            warnings.retain(|warning| written.contains(&warning.key));
-        }
+        let checks_portability = intent.is_ordinary();
+        let warnings = self.blocking_warnings(&mut baseline, edit, &effect, may_read, checks_portability)?;
         verdict.warnings = Some(truncate_warnings(warnings));
 
         // Record what the warnings depend on: a new key was compared with the other keys' names, an existing one with
@@ -272,7 +265,7 @@ impl Validator {
             let schemas = active.as_ref().map(|found| &found.schema_set);
             let is_hidden = is_secret || put.is_hidden;
             let mut invalid = syntax::invalid_syntax_warning(&put, schemas, checks_portability, is_hidden);
-            if invalid.is_none() && checks_portability && view.has(Feature::Places)? {
+            if invalid.is_none() && checks_portability {
                 let old = old.map(|old| {
                     self.host
                         .decrypt_or_original(old.origin.unwrap_or(namespace), key, old.value)

@@ -192,7 +192,7 @@ fn hidden_unreviewed_requests_are_not_reported_as_zero() {
     assert!(whole.contains("unreviewed requests: 1\n"), "{whole}");
     let partial = printed_report(&export(&world, |event| event.workflow.is_none()));
     assert!(!partial.contains(" 0 unreviewed"), "{partial}");
-    for expected in ["unreviewed requests: an unknown number", "allRequests=true"] {
+    for expected in ["unreviewed requests: an unknown number", "export / as a root admin"] {
         assert!(partial.contains(expected), "{partial}");
     }
 }

@@ -7,6 +7,8 @@ use std::process::Command;
 use anyhow::Context as _;
 use confman_e2e::harness::release::{Release, released_binaries};
 
+use crate::supported_releases;
+
 const PLUGIN: &str = "kubectl-confman";
 const BINARIES: [&str; 3] = ["confman-node", "confman-operator", PLUGIN];
 
@@ -69,7 +71,7 @@ fn attributes(line: &str) -> impl Iterator<Item = String> {
 fn every_released_flag_is_still_offered() -> anyhow::Result<()> {
     let test = std::env::current_exe()?;
     let offered = facts(test.ancestors().nth(2).context("tests are in target/debug/deps")?)?;
-    for release in Release::all()? {
+    for release in supported_releases()? {
         let released = std::fs::read_to_string(release.file("flags.txt"))?;
         // The default node image is that of the binary's own version.
         let image = |version| format!("confman-node:{version}");

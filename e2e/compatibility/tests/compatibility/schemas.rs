@@ -6,7 +6,7 @@ use std::process::Command;
 use confman_e2e::harness::release::Release;
 use serde_json::{Value, json};
 
-use crate::REPOSITORY;
+use crate::{REPOSITORY, supported_releases};
 
 /// Keywords that promise nothing to a program. CEL rules cannot be compared as text; the admission tests cover them.
 /// A printer column keeps its name and type, but may get another source (`jsonPath`) or leave `-o wide` (`priority`).
@@ -20,26 +20,12 @@ const IGNORED: [&str; 8] = [
     "examples",
     "x-kubernetes-validations",
 ];
-/// Differences that correct a release's document, which did not describe what its nodes did. They always returned a stored
-/// schema of `true` or `false` as such.
-const CORRECTIONS: [&str; 1] = [r#"/components/schemas/SchemaView/properties/schema/type was "object" and is null"#];
-/// With less CPU, an undo can wait for minutes on a busy node.
-const RAISED_REQUESTS: [&str; 2] = [
-    r#"/admission/resources/requests/cpu was "20m" and is "50m""#,
-    r#"/operator/resources/requests/cpu was "20m" and is "200m""#,
-];
-/// Fields of a workflow that are inherited when omitted, like all others. What was stored keeps its explicit values.
+/// Fields of a workflow that the first CRDs defaulted, and that are inherited when omitted. What was stored keeps its
+/// explicit values.
 const INHERITED: [&str; 2] = [
     "/minApprovers/default was 1 and is null",
     "/requireApproval/default was true and is null",
 ];
-/// Input may omit `repositoryId`. Output always has it, and it is 0 only in a namespace whose admins have omitted it.
-const OPTIONAL_REPOSITORY_ID: [&str; 2] = [
-    "/components/schemas/PullRequestSource/properties/repositoryId/minimum was 1 and is 0",
-    r#"/components/schemas/PullRequestSource/required was "repositoryId" and is "forge""#,
-];
-/// Output has 0 only where admins have asked for it, or in a cluster that was created with an owner.
-const NO_APPROVERS: &str = "/components/schemas/Workflow/properties/minApprovers/minimum was 1 and is 0";
 const UPPER_BOUNDS: [&str; 4] = ["maximum", "maxLength", "maxItems", "maxProperties"];
 const LOWER_BOUNDS: [&str; 4] = ["minimum", "minLength", "minItems", "minProperties"];
 
@@ -154,18 +140,14 @@ fn tar(release: Release, mode: &str, path: &str) -> anyhow::Result<String> {
     Ok(String::from_utf8(output.stdout)?)
 }
 
-/// Compares the YAML or JSON file at `path`, or each one below it, with what every release had.
-fn assert_compatible(path: &str, pointer: &str) -> anyhow::Result<()> {
-    for release in Release::all()? {
+/// Compares the YAML or JSON file at `path`, or each one below it, with what each of `baselines` had.
+fn assert_compatible(baselines: &[Release], path: &str, pointer: &str) -> anyhow::Result<()> {
+    for &release in baselines {
         for file in tar(release, "-tzf", path)?.lines().filter(|it| !it.ends_with('/')) {
             let released = serde_yaml::from_str(&tar(release, "-xzOf", file)?)?;
             let current = serde_yaml::from_slice(&std::fs::read(format!("{REPOSITORY}/{file}"))?)?;
             let mut breaks = Comparison::of(&released, &current, pointer);
-            breaks.retain(|difference| !CORRECTIONS.contains(&difference.as_str()));
-            breaks.retain(|difference| !RAISED_REQUESTS.contains(&difference.as_str()));
-            breaks.retain(|difference| !OPTIONAL_REPOSITORY_ID.contains(&difference.as_str()));
             breaks.retain(|difference| !INHERITED.iter().any(|end| difference.ends_with(end)));
-            breaks.retain(|difference| difference != NO_APPROVERS);
             assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
         }
     }
@@ -174,18 +156,19 @@ fn assert_compatible(path: &str, pointer: &str) -> anyhow::Result<()> {
 
 #[test]
 fn every_released_route_is_still_offered() -> anyhow::Result<()> {
-    assert_compatible("node/api/openapi.json", "/paths")
+    assert_compatible(&supported_releases()?, "node/api/openapi.json", "/paths")
 }
 
+/// Kubernetes may still store objects that any release has accepted.
 #[test]
 fn every_released_crd_field_is_still_accepted() -> anyhow::Result<()> {
-    assert_compatible("charts/confman-crds/templates", "/spec")
+    assert_compatible(&Release::all()?, "charts/confman-crds/templates", "/spec")
 }
 
 #[test]
 fn every_released_chart_value_is_still_accepted_with_its_default() -> anyhow::Result<()> {
-    assert_compatible("charts/confman/values.schema.json", "")?;
-    assert_compatible("charts/confman/values.yaml", "")
+    assert_compatible(&supported_releases()?, "charts/confman/values.schema.json", "")?;
+    assert_compatible(&supported_releases()?, "charts/confman/values.yaml", "")
 }
 
 #[test]

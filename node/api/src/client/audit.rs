@@ -30,7 +30,7 @@ pub struct AuditQuery {
     pub key: Option<ConfigKey>,
     /// Only events with this action.
     pub action: Option<AuditAction>,
-    /// Only events of this kind. With nodes before 0.5.0, only [`Client::list_audit_events_with_detail`] supports it.
+    /// Only events of this kind.
     pub kind: Option<AuditKind>,
     /// Only events of this publish request.
     pub request: Option<RequestId>,
@@ -133,11 +133,6 @@ fn connection_error(error: &dyn std::error::Error) -> ClientError {
     ClientError::Unreachable(format!("the export is broken: {error}"))
 }
 
-/// The parameter that the node has refused, as it does with those of later releases.
-fn refused_parameter(error: &ClientError) -> Option<&str> {
-    error.problem()?.field.as_deref()
-}
-
 impl Client {
     /// Returns one page of the events of a namespace and its descendants. An empty page is not necessarily the last.
     pub async fn list_audit_events(
@@ -151,8 +146,7 @@ impl Client {
         self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
-    /// Like [`Self::list_audit_events`], but includes the published values. Large values make a page shorter. Nodes
-    /// before 0.3.0 reject the request with `invalid-parameter`.
+    /// Like [`Self::list_audit_events`], but includes the published values. Large values make a page shorter.
     pub async fn list_audit_events_with_values(
         &self,
         namespace: &NamespacePath,
@@ -164,8 +158,7 @@ impl Client {
         self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
-    /// Like [`Self::list_audit_events`], but says what each event records. For nodes before 0.5.0, the client derives
-    /// that and filters by kind itself.
+    /// Like [`Self::list_audit_events`], but says what each event records.
     pub async fn list_audit_events_with_detail(
         &self,
         namespace: &NamespacePath,
@@ -173,26 +166,11 @@ impl Client {
         order: AuditOrder,
         paging: &Paging,
     ) -> Result<Page<AuditEventWithDetail>, ClientError> {
-        let path = resource_path("audit", namespace);
-        let detailed = self.audit_page_query(query, order, paging).with_flag("detail", true);
-        match self.get(detailed.into_path(&path)).await {
-            Err(error) if matches!(refused_parameter(&error), Some("detail" | "kind")) => {}
-            answer => return answer,
-        }
-        let any_kind = AuditQuery {
-            kind: None,
-            ..query.clone()
-        };
-        let plain = self.audit_page_query(&any_kind, order, paging);
-        let mut page: Page<AuditEventWithDetail> = self.get(plain.into_path(&path)).await?;
-        if let Some(kind) = query.kind {
-            page.items.retain(|item| item.detail.kind == kind);
-        }
-        Ok(page)
+        let query = self.audit_page_query(query, order, paging).with_flag("detail", true);
+        self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
-    /// Returns one page of the events after `after`, oldest first. Nodes before 0.4.0 reject the request with
-    /// `invalid-parameter`.
+    /// Returns one page of the events after `after`, oldest first.
     pub async fn list_audit_events_after(
         &self,
         namespace: &NamespacePath,
@@ -224,33 +202,18 @@ impl Client {
     }
 
     /// Starts an export of the whole chain, oldest first, in which the events of `namespace` and its descendants are
-    /// shown. It asks for a full export, or for the default one if the node is older than 0.5.0.
+    /// shown.
     pub async fn export_audit(
         &self,
         namespace: &NamespacePath,
         query: &AuditQuery,
     ) -> Result<AuditExport, ClientError> {
-        let (mut is_full, mut has_all_times, mut has_all_requests) = (true, true, true);
-        loop {
-            let parameters = query
-                .add_to_query(self.read_query())
-                .with_flag("full", is_full)
-                .with_flag("allTimes", has_all_times);
-            match self
-                .start_export(namespace, parameters.with_flag("allRequests", has_all_requests))
-                .await
-            {
-                Err(error) if has_all_requests && refused_parameter(&error) == Some("allRequests") => {
-                    has_all_requests = false;
-                }
-                Err(error) if has_all_times && refused_parameter(&error) == Some("allTimes") => has_all_times = false,
-                Err(error) if is_full && refused_parameter(&error) == Some("full") => is_full = false,
-                answer => return answer,
-            }
-        }
-    }
-
-    async fn start_export(&self, namespace: &NamespacePath, query: Query) -> Result<AuditExport, ClientError> {
+        // Without these parameters, a node of 0.9 hides some kinds of events.
+        let query = query
+            .add_to_query(self.read_query())
+            .with_flag("full", true)
+            .with_flag("allTimes", true)
+            .with_flag("allRequests", true);
         let mut request = self.read_request(query.into_path(&resource_path("audit", namespace)));
         request.headers.push(("accept", "application/x-ndjson".to_owned()));
         // A full export can take arbitrarily long, so the body has no overall timeout.

@@ -35,14 +35,13 @@ impl OperatorClient {
 
     /// Reads the published values of a projected namespace as files. Linearizable.
     ///
-    /// Fails with 403 if the namespace is not projected, and with 413 if the values do not fit in a `ConfigMap`. Nodes
-    /// of version 0.1 respond with 406 if the format cannot render a key.
+    /// Fails with 403 if the namespace is not projected, and with 413 if the values do not fit in a `ConfigMap`.
     pub async fn get_projection(&self, query: &ProjectionQuery) -> Result<Projection, ClientError> {
         self.get_projection_without(query, &[]).await
     }
 
     /// Like [`Self::get_projection`], leaving out the changes at the log `indexes`. Fails with 406 if the result would
-    /// violate a schema. Any index needs cluster version 4.
+    /// violate a schema.
     pub async fn get_projection_without(
         &self,
         query: &ProjectionQuery,
@@ -55,7 +54,7 @@ impl OperatorClient {
     }
 
     /// Like [`Self::get_projection`], for a stage of the namespace's own rollout: the last good view plus `changes`.
-    /// Returns `None` if the rollout is no longer at `rollout_revision`. Needs cluster version 5.
+    /// Returns `None` if the rollout is no longer at `rollout_revision`.
     pub async fn get_stage_projection(
         &self,
         query: &ProjectionQuery,
@@ -125,7 +124,7 @@ impl OperatorClient {
         self.write(Method::POST, "/internal/v1/compare", body).await
     }
 
-    /// Lists the keys that each `ConfigSet` of `namespace` manages, from cluster version 9 on. Linearizable.
+    /// Lists the keys that each `ConfigSet` of `namespace` manages. Linearizable.
     pub async fn list_managed_keys(&self, namespace: &NamespacePath) -> Result<Vec<ManagedKeys>, ClientError> {
         let list: Items<ManagedKeys> = self
             .get(format!("/internal/v1/managed-keys?namespace={namespace}"))

@@ -39,7 +39,7 @@ impl Client {
         states.filter(|state| *state != RolloutChangeState::Baking).count()
     }
 
-    /// Promotes or aborts the rollout of `namespace`. Needs cluster version 4.
+    /// Promotes or aborts the rollout of `namespace`.
     pub async fn decide_rollout(
         &self,
         namespace: &NamespacePath,
@@ -57,7 +57,7 @@ impl OperatorClient {
     }
 
     /// Tells one node what the pods and checks of the rollout of `path` look like. Every node then shows that for five
-    /// minutes. Nodes before version 0.5 respond with 404.
+    /// minutes.
     pub async fn report_observation(
         &self,
         path: &NamespacePath,
@@ -67,8 +67,7 @@ impl OperatorClient {
         self.report(target, serde_json::json!(observation)).await
     }
 
-    /// Replaces the cluster's list of failed deploys, which every node then shows for five minutes. Nodes before version
-    /// 0.7 respond with 404.
+    /// Replaces the cluster's list of failed deploys, which every node then shows for five minutes.
     pub async fn report_failed_deploys(&self, deploys: &[FailedDeploy]) -> Result<(), ClientError> {
         let body = FailedDeploysBody {
             deploys: deploys.to_vec(),

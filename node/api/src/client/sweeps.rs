@@ -1,4 +1,4 @@
-//! Client methods that erase and re-encrypt stored values. They need cluster version 4.
+//! Client methods that erase and re-encrypt stored values.
 
 use confman_core::ids::NamespacePath;
 use reqwest::Method;
@@ -11,7 +11,7 @@ use crate::erasure::{ErasureBody, ErasureSearchBody, ErasureSearchView, ErasureV
 use crate::limits;
 
 impl Client {
-    /// Finds the places that contain a text, and changes nothing. Erasing them needs cluster version 5.
+    /// Finds the places that contain a text, and changes nothing.
     pub async fn search_erasable(&self, body: &ErasureSearchBody) -> Result<ErasureSearchView, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/erasures:search".to_owned(), body)?;
         self.scan(request).await

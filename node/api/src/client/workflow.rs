@@ -100,7 +100,7 @@ impl Client {
         self.decide(id, "withdraw", digest, comment).await
     }
 
-    /// Stops one person's approval from counting. Needs cluster version 4.
+    /// Stops one person's approval from counting.
     pub async fn dismiss_approval(
         &self,
         id: &RequestId,
@@ -110,13 +110,13 @@ impl Client {
         self.send_write(&request).await
     }
 
-    /// Activates the standby change `id` or ends its activation, and returns the activation. Needs cluster version 4.
+    /// Activates the standby change `id` or ends its activation, and returns the activation.
     pub async fn activate(&self, id: &RequestId, body: &ActivationBody) -> Result<PublishRequestView, ClientError> {
         let request = self.json_request(Method::POST, format!("/api/v1/publish-requests/{id}/activate"), body)?;
         self.send_write(&request).await
     }
 
-    /// Adds a comment to a request. Needs cluster version 3.
+    /// Adds a comment to a request.
     pub async fn add_comment(&self, id: &RequestId, body: &CommentBody) -> Result<CommentView, ClientError> {
         let request = self.json_request(Method::POST, format!("/api/v1/publish-requests/{id}/comments"), body)?;
         self.send_write(&request).await

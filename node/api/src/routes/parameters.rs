@@ -77,22 +77,10 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
         "detail",
         "true to add detail, which says what each event records; not for an export",
     ),
-    parameter(
-        "erased",
-        "for an export: true to include the events whose comment was erased, instead of their stubs",
-    ),
-    parameter(
-        "full",
-        "for an export: true to include the events with restsOn or undoes; implies erased",
-    ),
-    parameter(
-        "allTimes",
-        "for a full, unfiltered export of /: true to include the events whose time was later reset",
-    ),
-    parameter(
-        "allRequests",
-        "for an export: true to include unreviewed requests, requests while review is off, and late undos",
-    ),
+    parameter("erased", "for an export: accepted, and has no effect"),
+    parameter("full", "for an export: accepted, and has no effect"),
+    parameter("allTimes", "for an export: accepted, and has no effect"),
+    parameter("allRequests", "for an export: accepted, and has no effect"),
     LIMIT,
     CURSOR,
 ];

@@ -52,20 +52,13 @@ pub(crate) fn query_fingerprint(ctx: &RequestContext) -> String {
     URL_SAFE_NO_PAD.encode(&digest[..9])
 }
 
-/// Returns the cursor suffix that records the log `index` of a page, so that later pages can detect changes. It is
-/// empty at cluster version 1, whose nodes cannot parse it.
-pub(crate) fn index_suffix(state: &confman_store::StateReader, index: u64) -> String {
-    if state.cluster_version() > 1 {
-        format!(" {index}")
-    } else {
-        String::new()
-    }
+/// Returns the cursor suffix that records the log `index` of a page, so that later pages can detect changes.
+pub(crate) fn index_suffix(index: u64) -> String {
+    format!(" {index}")
 }
 
-/// Splits a decoded cursor into its position and the log index in its [`index_suffix`], if it has one.
-pub(crate) fn split_index_suffix(text: &str) -> Result<(&str, Option<u64>), Problem> {
-    match text.rsplit_once(' ') {
-        Some((position, index)) => Ok((position, Some(index.parse().map_err(|_| invalid_cursor())?))),
-        None => Ok((text, None)),
-    }
+/// Splits a decoded cursor into its position and the log index in its [`index_suffix`].
+pub(crate) fn split_index_suffix(text: &str) -> Result<(&str, u64), Problem> {
+    let (position, index) = text.rsplit_once(' ').ok_or_else(invalid_cursor)?;
+    Ok((position, index.parse().map_err(|_| invalid_cursor())?))
 }

@@ -18,7 +18,7 @@ pub(crate) fn select_view_representation(headers: &HeaderMap) -> Result<ViewRepr
 }
 
 /// Returns `true` if the client prefers YAML to JSON. A client that accepts neither gets JSON rather than 406, because
-/// released clients rely on listings that ignore `Accept`.
+/// clients rely on listings that ignore `Accept`.
 pub(crate) fn prefers_yaml(headers: &HeaderMap) -> bool {
     let candidates = [Representation::Json, Representation::Yaml];
     select_media_type(headers, candidates, Representation::media_type) == Ok(Representation::Yaml)

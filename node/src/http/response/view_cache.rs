@@ -32,9 +32,8 @@ const MIN_BYTES_TO_COMPRESS: usize = 1024;
 pub(crate) struct ViewKey {
     /// A digest of the view's revision, namespace, format and page.
     pub(crate) inputs: Digest,
-    /// The query's fingerprint and the cluster version, on which the next page's cursor depends; `None` if the format
-    /// is not paginated.
-    pub(crate) cursor_inputs: Option<(String, u16)>,
+    /// The query's fingerprint, on which the next page's cursor depends; `None` if the format is not paginated.
+    pub(crate) cursor_inputs: Option<String>,
     /// A digest of the keys that decrypt secret values.
     pub(crate) sealing_keys_digest: Option<Digest>,
     /// Changes when a schema outside the view's lineage makes one of its keys secret, or ceases to.

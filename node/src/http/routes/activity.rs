@@ -25,7 +25,6 @@ use super::scan::{self, Scan, ScanResult};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
-use crate::http::released_clients::shows_delivery;
 use crate::validate::Gate;
 
 /// These can change what applications read, through `inherit` and `final`, without publishing a version.
@@ -35,8 +34,6 @@ struct Filter {
     from: Option<Timestamp>,
     key: Option<ConfigKey>,
     author: Option<ActorFilter>,
-    /// Whether items say how far their rollout has got. Clients of earlier releases reject that field.
-    with_delivery: bool,
 }
 
 pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
@@ -46,7 +43,6 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
         from,
         key: parse_parameter(ctx, "key", ConfigKey::parse_typed)?,
         author: parse_parameter(ctx, "author", ActorFilter::parse)?,
-        with_delivery: shows_delivery(ctx.headers()),
     };
     if to.is_some() && to < from {
         return Err(bad_parameter("to", "must not be before from"));
@@ -120,7 +116,7 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
                 continue;
             }
             item.settings = values.load_settings(&scan.caller, &event)?;
-            if filter.with_delivery && PUBLISHING_ACTIONS.contains(&event.action) {
+            if PUBLISHING_ACTIONS.contains(&event.action) {
                 item.delivery = changes::describe_delivery(scan, &mut history, &event, request.as_ref())?;
             }
             items.push(item);

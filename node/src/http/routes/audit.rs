@@ -31,7 +31,6 @@ use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
-use crate::http::released_clients::hide_audit_members;
 use crate::http::request_names;
 use crate::http::response::{listing, reply};
 
@@ -78,10 +77,6 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let mut response = if is_export {
         let scope = export::ExportScope {
             namespace,
-            shows_erased: ctx.bool_parameter("erased")?,
-            is_full: ctx.bool_parameter("full")?,
-            has_all_times: ctx.bool_parameter("allTimes")?,
-            has_all_requests: ctx.bool_parameter("allRequests")?,
             is_readable: Box::new(is_readable),
             filter,
         };
@@ -124,9 +119,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             Ok((page, names))
         });
 
-        let (mut page, names) = page.await?;
-        // Clients of earlier releases reject the fields that they do not know.
-        hide_audit_members(ctx.headers(), &mut page.items);
+        let (page, names) = page.await?;
         let detail_of = |event: &AuditEvent| names.as_ref().map(|names| detail_with_name(event, names));
         let json = if with_values {
             let page = values::add_to_page(app, ctx.authenticated()?.clone(), page).await?;

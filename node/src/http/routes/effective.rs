@@ -305,13 +305,10 @@ async fn read_view(
         budget: PageBudget { items: limit, bytes },
     };
 
-    let state = app.reader.state();
     // Read the revision before the values. A cache key that is older than its values soon falls out of use, but one
     // that is newer than its values would hide a change.
     let key = ViewKey {
-        cursor_inputs: format
-            .is_paged()
-            .then(|| (cursor::query_fingerprint(ctx), state.cluster_version())),
+        cursor_inputs: format.is_paged().then(|| cursor::query_fingerprint(ctx)),
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
         ..app.view_key(view_inputs(app, &query)?, &[namespace]).await
     };
@@ -422,7 +419,7 @@ async fn load_and_render(
     let (page, failed, revision) = loaded.await?;
     let (versions, next) = page?;
     let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
-    let suffix = cursor::index_suffix(app.reader.state(), changed);
+    let suffix = cursor::index_suffix(changed);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
 
     // Keys are left over, and this format has no next page. Fail rather than return a part of the view.
@@ -483,15 +480,14 @@ fn masked_tag_input(
     items.chain(failed).chain(next_cursor.map(str::to_owned)).collect()
 }
 
-/// Parses the cursor into the key to resume after and the first page's change index. Cursors from release 0.1 have no
-/// index.
+/// Parses the cursor into the key to resume after and the first page's change index.
 fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
     let Some(text) = cursor::decode(ctx)? else {
         return Ok((None, None));
     };
     let (key, revision) = cursor::split_index_suffix(&text)?;
     let key = ConfigKey::parse(key).map_err(|_| cursor::invalid_cursor())?;
-    Ok((Some(key), revision))
+    Ok((Some(key), Some(revision)))
 }
 
 /// Computes a digest that changes whenever the response may have changed.

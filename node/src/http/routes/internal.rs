@@ -382,9 +382,9 @@ fn redact_for_operator(request: &mut PublishRequest) {
     for state in &mut request.key_states {
         state.value = None;
     }
-    // `inheritance` names descendant namespaces, and operators of release 0.2 reject the field.
+    // `inheritance` names descendant namespaces.
     request.inheritance = None;
-    // Those of release 0.7 reject any other requirement, and no operator reads them.
+    // The other requirements name people and their groups.
     request.requirements = Requirements {
         rules: std::mem::take(&mut request.requirements.rules),
         min_native_approvals: request.requirements.min_native_approvals,

@@ -19,7 +19,6 @@ use confman_api::schema::SchemaReport;
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::cluster::ClusterRecord;
-use confman_core::cluster_version::Feature;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaReference};
 use confman_core::outcome::{Outcome, Rejection};
@@ -242,12 +241,6 @@ async fn propose_put_namespace(
 ) -> Result<AcceptedWrite, Problem> {
     // The key patterns of approver rules may be written with slashes, but must enter the log as keys are stored.
     settings.governance.review_rules.normalize_patterns();
-    // At earlier cluster versions, an omitted `requireApproval` means true and an omitted `minApprovers` means 1.
-    let settings = if app.reader.state().cluster_version() < Feature::ComposableSettings.version() {
-        settings.with_explicit_defaults()
-    } else {
-        settings
-    };
     let command = Command::PutNamespace(PutNamespace {
         actor: incoming.actor.clone(),
         path: path.clone(),

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use confman_core::apply::undoable_until;
-use confman_core::cluster_version::Feature;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::publish_request::PublishRequest;
 use confman_core::snapshot::Snapshot as _;
@@ -70,7 +69,6 @@ impl<'a, 'v> PageHistory<'a, 'v> {
     pub(super) fn undoable_until(&mut self, request: &PublishRequest) -> Result<Option<Timestamp>, ReadError> {
         let view = self.view;
         if request.awaits_expiry()
-            && view.has(Feature::UnsettledChanges)?
             && let Some(namespace) = view.namespaces().get(&request.namespace)
             && !request.predates_namespace(namespace)
             && self.can_be_served(request)?

@@ -5,8 +5,8 @@
 //! the last good ones, plus the changes whose log indexes it lists in `changes`.
 
 mod folder;
-mod legacy;
 mod permanent;
+mod without;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,11 +106,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             Served::for_projection(view.namespaces(), &namespace).held_values(view)?
         };
 
-        // Only rollouts from before cluster version 5 name log entries to leave out.
+        // Only a rollout that the ledger has not adopted yet names log entries to leave out.
         let held = if without.is_empty() {
             served
         } else {
-            match legacy::leave_out(view, &validator, (&namespace, &layers), served, &without)? {
+            match without::leave_out(view, &validator, (&namespace, &layers), served, &without)? {
                 Ok(held) => Some(held),
                 Err(problem) => return Ok(Err(problem)),
             }

@@ -14,7 +14,6 @@ use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_api::projection::Publication;
 use confman_api::publish_request::ObjectView;
-use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
@@ -89,10 +88,6 @@ fn find_publications(
     schemas: &SchemaSet,
 ) -> Result<Vec<Publication>, ReadError> {
     let mut by_index = BTreeMap::new();
-    // With `has_layers`, an undo or expiry brings the earlier change itself back, so that one is no longer replaced.
-    // With `requeues_hidden`, the keys that only temporary changes have replaced are counted in `hidden_keys`.
-    let has_layers = view.has(Feature::UnsettledChanges)?;
-    let requeues_hidden = view.has(Feature::HiddenChanges)?;
 
     for (layer, namespace) in layers.iter().enumerate() {
         // Nothing in this namespace has changed since the range began.
@@ -133,7 +128,7 @@ fn find_publications(
                 if range.contains(&index) {
                     // `age > 0` means that the key has a later version. `top` is the change that provides the published
                     // value. If that is still this one, the later changes have all ended, and replace nothing.
-                    let is_replaced = age > 0 && !(has_layers && history.top(namespace, &key)?.index == index);
+                    let is_replaced = age > 0 && history.top(namespace, &key)?.index != index;
                     // Here "withheld" means left out as a secret, and has nothing to do with rollouts.
                     let is_withheld = is_withheld_from_projection(&version, schemas);
                     let is_deletion = version.value.is_none();
@@ -146,7 +141,7 @@ fn find_publications(
                     publication.replaced_keys += usize::from(is_replaced);
                     // A key is hidden if only temporary changes have replaced it, so that this value returns when they
                     // end.
-                    if is_replaced && requeues_hidden {
+                    if is_replaced {
                         let top = history.top(namespace, &key)?;
                         let permanent = history.permanent_up_to(namespace, &key, top.number)?;
                         publication.hidden_keys += usize::from(permanent.index == index);

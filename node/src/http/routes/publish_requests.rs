@@ -36,7 +36,6 @@ use confman_api::reading::Consistency;
 use confman_api::{limits, target};
 use confman_core::access::Action;
 use confman_core::cluster::ClusterRecord;
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::namespace::{effective_workflow, iter_lineage};
 use confman_core::publish_request::{GovernanceChange, PublishRequest, RequestState};
@@ -53,7 +52,6 @@ use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext, not_found, storage_problem};
-use crate::http::released_clients::shows_delivery;
 use crate::http::request_names::ReadableNames;
 use crate::http::response::reply;
 use crate::raft::read::ReadPoint;
@@ -153,10 +151,7 @@ pub(crate) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Bod
         review.refusals = refusals;
         denials::refuse_if_outdated(review);
     }
-    // This is false for clients of earlier releases, whose responses lack these fields.
-    if shows_delivery(ctx.headers()) {
-        view = Box::pin(with_delivery(app, ActionFinder::new(app, ctx)?, view)).await?;
-    }
+    let view = Box::pin(with_delivery(app, ActionFinder::new(app, ctx)?, view)).await?;
     reply::json_with_freshness(read_point, &view)
 }
 
@@ -228,8 +223,7 @@ pub(super) async fn view_with_review(
             let mut current = PublishRequest::clone(&request);
             let (lineage, cluster) = (lineage(view.namespaces(), &request.namespace), view.cluster()?);
             let effect = request.compute_effect(view, &lineage)?;
-            let with_views = cluster.as_ref().filter(|it| it.version >= EFFECTIVE_VIEWS_VERSION);
-            if let Some((effect, cluster)) = effect.as_ref().zip(with_views) {
+            if let Some((effect, cluster)) = effect.as_ref().zip(cluster.as_ref()) {
                 // Affected descendants may now need more approvals than at submission. Only the copy is raised.
                 current.raise_requirements(effect, cluster);
             }

@@ -171,7 +171,7 @@ async fn to_view(app: &App, record: ReaderRecord) -> Result<ReaderView, Problem>
         principal: id.principal,
         pod: id.pod,
         protocol: id.protocol,
-        tls: id.tls,
+        tls: Some(id.tls),
         last_read: record.last_read,
         current: record.index >= changed && !lacks_change,
     })

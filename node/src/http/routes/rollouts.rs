@@ -33,7 +33,6 @@ use super::write;
 use crate::auth::access::{is_allowed, iter_ancestry};
 use crate::http::extract::body;
 use crate::http::extract::context::{Caller, RequestContext, missing_credential};
-use crate::http::released_clients::shows_delivery;
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
 use crate::readers::{ReaderRecord, without_people};
@@ -165,13 +164,11 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
             .extend(names.map(|name| format!("the users of ConfigMap {name}")));
     }
     view.observed = latest;
-    if shows_delivery(ctx.headers()) {
-        let finder = ActionFinder::new(app, ctx)?;
-        let owner = path.clone();
-        view.actions = app
-            .read_blocking(move |state| finder.for_rollout(state, &owner))
-            .await?;
-    }
+    let finder = ActionFinder::new(app, ctx)?;
+    let owner = path.clone();
+    view.actions = app
+        .read_blocking(move |state| finder.for_rollout(state, &owner))
+        .await?;
     view.readers.truncate(limits::PAGE_SIZE.value);
     Ok(view)
 }

@@ -7,7 +7,6 @@ use std::ops::Bound;
 
 use confman_api::problem::Problem;
 use confman_core::audit::{AuditAction, AuditEvent};
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{inheritance_chain, iter_lineage};
 use confman_core::state::StateView as _;
@@ -53,10 +52,6 @@ pub(super) async fn current_index(app: &App, namespace: &NamespacePath) -> Resul
             .map_err(|error| storage_problem(&error));
     }
     let revision = current_revision(app, namespace)?;
-    if state.cluster_version() < EFFECTIVE_VIEWS_VERSION {
-        // The audit log does not list inherited changes yet.
-        return Ok(ViewIndex::changed_at(revision));
-    }
     let find = |previous: ViewIndex| {
         let namespace = namespace.clone();
         app.read_blocking(move |view| find_change_index(view, &namespace, previous, revision))

@@ -30,7 +30,6 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found, propose_problem, storage_problem};
-use crate::http::released_clients::Release;
 use crate::http::response::reply;
 use crate::raft::propose::WriteOrigin;
 use crate::raft::read::ReadPoint;
@@ -75,12 +74,7 @@ pub async fn begin(
 ) -> Result<IncomingWrite, Problem> {
     let caller = ctx.authenticated()?;
     let check = |namespaces: &Namespaces| authorize(namespaces, caller, action, namespace);
-    let mut incoming = begin_if(app, ctx, body, check).await?;
-    let release = Release::of(ctx.headers());
-    if release != Release::Current {
-        incoming.bytes = Box::pin(release.keep_members(app, ctx.route.id, namespace, incoming.bytes)).await?;
-    }
-    Ok(incoming)
+    begin_if(app, ctx, body, check).await
 }
 
 /// Like [`begin`], with `check` in place of a role in one namespace.

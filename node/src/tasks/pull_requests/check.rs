@@ -51,7 +51,6 @@ struct Inputs {
     baseline: Result<Baseline>,
     /// An approved request only has to stay equal to the branch until it is published.
     is_approved: bool,
-    cluster_version: u16,
     /// The ID that the repository must have, from the settings or from its first use.
     pinned_id: Option<u64>,
     /// The IDs of the accounts whose approvals are recorded.
@@ -122,11 +121,7 @@ impl Checker {
 
     async fn find_writers(&self, inputs: &Inputs) -> Option<Writers> {
         let (forge, baseline) = (inputs.forge.as_ref()?, inputs.baseline.as_ref().ok()?);
-        let repository = self
-            .forges
-            .open(forge, &inputs.source, inputs.pinned_id, inputs.cluster_version)
-            .await
-            .ok()?;
+        let repository = self.forges.open(forge, &inputs.source, inputs.pinned_id).await.ok()?;
         repository.writers(baseline, inputs.source.digest(forge)).await.ok()?
     }
 
@@ -139,10 +134,7 @@ impl Checker {
                 source.forge
             ))
         })?;
-        let repository = self
-            .forges
-            .open(forge, source, inputs.pinned_id, inputs.cluster_version)
-            .await?;
+        let repository = self.forges.open(forge, source, inputs.pinned_id).await?;
         let (manifest, pull_requests) = if inputs.is_approved {
             (repository.manifest_at_tip().await?, Vec::new())
         } else {
@@ -161,7 +153,7 @@ impl Checker {
             source: source.digest(forge),
             manifest,
             pull_requests,
-            directory,
+            directory: Some(directory),
             verdict: None,
         }))
     }
@@ -208,7 +200,6 @@ fn load_inputs(view: &SnapshotView<'_>, id: &RequestId) -> std::result::Result<O
     Ok(Some(Inputs {
         digest: request.digest,
         is_approved,
-        cluster_version: cluster.version,
         pinned_id: namespace.pinned_repository_id(),
         approvers: approvals.filter_map(|it| it.login.name.parse().ok()).collect(),
         source,

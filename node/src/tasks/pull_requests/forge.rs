@@ -24,7 +24,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use confman_core::cluster_version::CONTRIBUTION_VERSION;
 use confman_core::digest::Digest;
 use confman_core::identity::{Forge, ForgeKind};
 use confman_core::ids::Timestamp;
@@ -40,13 +39,13 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use self::api::{Api, Pages};
-use self::attribution::{ATTEMPTS, Attribution, Subject};
+use self::attribution::Subject;
 use self::cache::Cache;
 use self::client::Client;
 use self::dialect::Dialect;
 pub(super) use self::model::PullRequest;
 use self::model::{Account, ChangedFile, Commit, Id, ObjectId};
-use self::pushes::{Pushes, Recording, Span, TipRange};
+use self::pushes::{Pushes, TipRange};
 use self::teams::TeamReadings;
 use super::error::{CheckError, Result, optional};
 use crate::budget::MemoryBudget;
@@ -108,7 +107,6 @@ impl Forges {
         forge: &Forge,
         source: &'a PullRequestSource,
         pinned_id: Option<u64>,
-        cluster_version: u16,
     ) -> Result<Repository<'a>> {
         let Connection { client, teams } = self.connect(forge)?;
         let credentials = credentials::read(self.secrets_dir.as_deref(), forge, client.conventions.has_apps).await?;
@@ -137,7 +135,6 @@ impl Forges {
             api,
             teams,
             dialect: dialect_of(forge.kind),
-            is_by_content: cluster_version >= CONTRIBUTION_VERSION,
             source,
         })
     }
@@ -182,9 +179,6 @@ pub(super) struct Repository<'a> {
     api: Api<'a>,
     teams: Arc<TeamReadings>,
     dialect: &'static dyn Dialect,
-    /// True from cluster version 4 on. Only those who changed the values count as writers then (`attribution`), rather
-    /// than everyone who pushed to the pull request.
-    is_by_content: bool,
     pub(super) source: &'a PullRequestSource,
 }
 
@@ -207,16 +201,11 @@ impl Repository<'_> {
         Ok((tip.into(), manifest))
     }
 
-    /// Reads which of `accounts` are in the teams of `forge`. `None` before cluster version 4.
-    pub(super) async fn directory(
-        &self,
-        forge: &Forge,
-        accounts: &BTreeSet<i64>,
-        used: &TeamUse,
-    ) -> Result<Option<Directory>> {
+    /// Reads which of `accounts` are in the teams of `forge`.
+    pub(super) async fn directory(&self, forge: &Forge, accounts: &BTreeSet<i64>, used: &TeamUse) -> Result<Directory> {
         let teams = self.teams.read(&self.api, self.dialect, forge, accounts, used).await?;
         let repository_id = self.api.repository_id;
-        Ok(self.is_by_content.then_some(Directory { repository_id, teams }))
+        Ok(Directory { repository_id, teams })
     }
 
     /// The files of the manifest that the commit `tip` does not have.
@@ -232,9 +221,6 @@ impl Repository<'_> {
 
     /// Finds who put the values that a request changes on the branch. `source` is the digest of the settings.
     pub(super) async fn writers(&self, baseline: &Baseline, source: Digest) -> Result<Option<Writers>> {
-        if !self.is_by_content {
-            return Ok(None);
-        }
         let (tip, manifest) = self.read_tip().await?;
         let keys = baseline.keys_from(&manifest);
         if keys.is_empty() {
@@ -274,7 +260,7 @@ impl Repository<'_> {
             return Ok(None);
         };
         let is_renamed = |file: &ChangedFile| self.source.files.iter().any(|path| file.renamed_to(path).is_some());
-        renames.retain(|file| self.is_by_content && is_renamed(file));
+        renames.retain(is_renamed);
         let (base, commit) = self.range(pull).await?;
         let diff = self.diff(&base, &commit, &renames).await?;
         Ok((!diff.is_empty()).then_some(Change {
@@ -295,32 +281,6 @@ impl Repository<'_> {
         Ok((base, commit))
     }
 
-    /// Before cluster version 4, everyone who pushed to the branch or is named by a commit is a contributor.
-    async fn participants(
-        &self,
-        pull: &PullRequest,
-        last: &ObjectId,
-        approved_at: Option<Timestamp>,
-    ) -> Result<(Attribution, Pushes)> {
-        let commits = self.commits(pull, last).await?;
-        let (span, mut pushes) = (Span::of(pull, approved_at), Pushes::new(Recording::default()));
-        for pages in ATTEMPTS {
-            pushes = self.dialect.pushes(&self.api, Span { pages, ..span }).await?;
-            if !pushes.has_older || pushes.pushers(pull, last).is_some() {
-                break;
-            }
-        }
-        let accounts = commits.iter().flat_map(|commit| [&commit.author, &commit.committer]);
-        let users = accounts.map(|account| Account::to_user(account.as_ref()));
-        let recorded = pushes.pushers(pull, last);
-        let found = Attribution {
-            is_complete: recorded.is_some(),
-            pushers: recorded.unwrap_or_default(),
-            named: users.filter(|user| user.id > 0).collect(),
-        };
-        Ok((found, pushes))
-    }
-
     /// Reads who wrote and reviewed the merged `pull`.
     ///
     /// What the forge cannot prove is reported as unknown rather than as an error: `pushers` is then `None`, or the
@@ -338,24 +298,18 @@ impl Repository<'_> {
             )));
         }
 
-        let (writers, activity) = if self.is_by_content {
-            // The pull request's own events name those who pushed, whether or not they changed a value.
-            history.pushers.clear();
-            // Each changed key is traced separately. `None` stands for the publishing options.
-            let mut parts: BTreeSet<_> = change.diff.values.keys().cloned().map(Some).collect();
-            parts.extend((change.diff.options_before != change.diff.options_after).then_some(None));
-            let subject = Subject {
-                parts: &parts,
-                last,
-                base: Some(&change.base),
-                live: None,
-                renames: &change.renames,
-                depth: 0,
-            };
-            Box::pin(self.attribute(pull, subject, approved_at)).await?
-        } else {
-            self.participants(pull, last, approved_at).await?
+        // Each changed key is traced separately. `None` stands for the publishing options.
+        let mut parts: BTreeSet<_> = change.diff.values.keys().cloned().map(Some).collect();
+        parts.extend((change.diff.options_before != change.diff.options_after).then_some(None));
+        let subject = Subject {
+            parts: &parts,
+            last,
+            base: Some(&change.base),
+            live: None,
+            renames: &change.renames,
+            depth: 0,
         };
+        let (writers, activity) = Box::pin(self.attribute(pull, subject, approved_at)).await?;
         // `activity` is the record of pushes that was read. `writers.pushers` are proven by it, and `writers.named` are
         // further possible writers, such as the authors of commits.
         let pushers = writers.is_complete.then_some(writers.pushers);
@@ -399,9 +353,9 @@ impl Repository<'_> {
             merged_at,
             change: change.diff,
             author: Account::to_user(pull.user.as_ref()),
-            pushers: pushers.map(|pushers| distinct([pushers, history.pushers].concat())),
+            pushers: pushers.map(distinct),
             committers: distinct(writers.named),
-            is_by_content: self.is_by_content,
+            is_by_content: true,
             retargeted_at: history.retargeted_at,
             reviews,
         })

@@ -162,37 +162,20 @@ async fn rule_survives_other_edits_and_its_removal_needs_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn released_client_neither_sees_nor_erases_values_path() {
+async fn values_path_needs_approval_and_is_named_to_reviewers() {
     let shop = Shop::start(json!({})).await;
-    let (ada, agent) = (shop.user("ada"), "confman-client/0.3.0");
+    let ada = shop.user("ada");
     let source = json!({"forge": "git", "repository": "acme/config", "repositoryId": 1, "branch": "main",
         "files": ["values.yaml"], "valuesPath": "confman.values"});
     let pending = ada.put(WORKFLOW, json!({"workflow": {"pullRequests": source}})).await;
     pending.assert_status(202);
     let path = request_path(&json!({"id": pending.json()["requestId"]}));
-    let request = ada.get(&path).header("user-agent", agent).await.json();
+    let request = ada.get(&path).await.json();
     let change = request["governance"].to_string();
-    assert!(
-        !change.contains("valuesPath") && change.contains("Helm values at confman.values"),
-        "{change}"
-    );
+    assert!(change.contains("Helm values at confman.values"), "{change}");
     shop.user("bob").decide(&request, "approve").await.assert_status(200);
-
-    for path in ["/namespaces", "/namespaces/shop", WORKFLOW] {
-        ada.get(path)
-            .header("user-agent", agent)
-            .await
-            .assert_omits("valuesPath");
-    }
-    let mut body = ada.get(WORKFLOW).header("user-agent", agent).await.json();
-    body["workflow"]["pullRequests"]["minNativeApprovals"] = json!(1);
-    ada.put(WORKFLOW, &body)
-        .header("user-agent", agent)
-        .await
-        .assert_status(200);
-    body["workflow"]["pullRequests"]["valuesPath"] = json!("confman.values");
     let stored = ada.get(WORKFLOW).await.json();
-    assert_eq!(stored["workflow"]["pullRequests"], body["workflow"]["pullRequests"]);
+    assert_eq!(stored["workflow"]["pullRequests"]["valuesPath"], "confman.values");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -250,25 +233,6 @@ async fn machine_finds_and_approves_own_and_inherited_changes() {
         assert_eq!(published["state"], "Published");
         assert_eq!(published["approvers"], json!(["user:corp/pat"]));
         assert_eq!(published["steps"][1]["machine"], true);
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn released_client_neither_sees_nor_erases_rule_for_machines() {
-    const AGENT: &str = "confman-client/0.4.0";
-    const PART: &str = "/namespaces/shop/web:workflow";
-    const WHOLE: &str = "/namespaces/shop/web";
-    let shop = Shop::start(json!({})).await;
-    add_linter(&shop).await;
-    let ada = shop.user("ada");
-    let before = ada.get(PART).await.json();
-    let part = ada.get(PART).header("user-agent", AGENT).await.json();
-    assert_eq!(part["workflow"]["approvers"], json!([rule()]));
-    let whole = ada.get(WHOLE).header("user-agent", AGENT).await.json()["settings"].take();
-    assert_eq!(whole["governance"]["workflow"]["approvers"], json!([rule()]));
-    for (path, body) in [(PART, part), (WHOLE, whole)] {
-        ada.put(path, body).header("user-agent", AGENT).await.assert_status(200);
-        assert_eq!(ada.get(PART).await.json(), before, "{path}");
     }
 }
 

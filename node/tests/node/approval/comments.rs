@@ -50,7 +50,7 @@ async fn comments_are_listed_watched_and_audited() {
     assert_eq!(second.item_fields("author"), ["user:corp/ada"]);
 
     let event = watch.next().await.expect("an event");
-    assert_eq!(event.name, "comment", "a name that released clients skip");
+    assert_eq!(event.name, "comment");
     assert_eq!(event.data["key"], "b");
     for (actor, count) in [
         ("user:corp/vic", 1),
@@ -63,10 +63,7 @@ async fn comments_are_listed_watched_and_audited() {
         assert_eq!(events.item_fields("action"), vec!["request.commented"; count]);
     }
     for accept in ["application/json", "application/x-ndjson"] {
-        let audit = || ada.get("/audit").header("accept", accept);
-        audit().await.assert_contains("request.commented");
-        let released = audit().header("user-agent", "confman-client/0.2.0").await;
-        released.assert_contains("request.submitted");
-        released.assert_omits("request.commented");
+        let audit = ada.get("/audit").header("accept", accept).await;
+        audit.assert_contains("request.commented");
     }
 }

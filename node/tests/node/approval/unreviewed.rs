@@ -11,7 +11,7 @@ use crate::harness::http::{ApiClient, HttpRequest};
 use crate::storage::recovery::{assert_succeeded, file_url, new_cluster, output_text, run_node_command, start};
 
 /// Starts a cluster that Ada owns, with the namespace `/app`.
-async fn owned(settings: Settings) -> (Cluster, TokenIssuer, ApiClient) {
+pub(crate) async fn owned(settings: Settings) -> (Cluster, TokenIssuer, ApiClient) {
     let tokens = TokenIssuer::new();
     let owner = Principal::parse("user:corp/ada").expect("a subject");
     let ready = Cluster::start(settings).ready(|body| {
@@ -35,7 +35,7 @@ fn submit(api: &ApiClient, key: &str, value: impl Into<Value>) -> HttpRequest {
     )
 }
 
-async fn published(request: HttpRequest) -> Value {
+pub(crate) async fn published(request: HttpRequest) -> Value {
     let response = request.await;
     response.assert_status(201);
     assert_eq!(response.json()["state"], "Published", "{}", response.text);

@@ -12,7 +12,6 @@ mod failures;
 mod histories;
 mod inside;
 mod moves;
-mod older_tools;
 mod places;
 mod promotion;
 mod reviews;

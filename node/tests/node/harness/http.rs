@@ -164,6 +164,7 @@ pub(crate) struct HttpRequest {
     headers: Vec<(&'static str, String)>,
     body: Option<Vec<u8>>,
     is_retried: bool,
+    has_user_agent: bool,
 }
 
 impl IntoFuture for HttpRequest {
@@ -192,12 +193,18 @@ impl HttpRequest {
             headers: key.iter().map(|key| ("x-api-key", (*key).to_owned())).collect(),
             body: None,
             is_retried: true,
+            has_user_agent: true,
         }
     }
 
     /// Returns the first response, for tests of unavailability itself.
     pub(crate) fn once(mut self) -> Self {
         self.is_retried = false;
+        self
+    }
+
+    pub(crate) fn without_user_agent(mut self) -> Self {
+        self.has_user_agent = false;
         self
     }
 
@@ -245,7 +252,7 @@ impl HttpRequest {
     }
 
     pub(crate) async fn send(self) -> Result<HttpResponse, String> {
-        let mut request = client().request(self.method, &self.url);
+        let mut request = client(self.has_user_agent).request(self.method, &self.url);
         for (name, value) in self.headers {
             request = request.header(name, value);
         }
@@ -261,8 +268,9 @@ impl HttpRequest {
     }
 }
 
-fn client() -> reqwest::Client {
-    let builder = builder().timeout(Duration::from_mins(1));
+fn client(has_user_agent: bool) -> reqwest::Client {
+    let builder = if has_user_agent { builder() } else { bare_builder() };
+    let builder = builder.timeout(Duration::from_mins(1));
     builder.build().expect("a client can be built")
 }
 
@@ -277,11 +285,12 @@ pub(crate) fn http2_client() -> reqwest::Client {
 }
 
 fn builder() -> reqwest::ClientBuilder {
+    bare_builder().user_agent("confman-tests")
+}
+
+fn bare_builder() -> reqwest::ClientBuilder {
     let tls = tls_client(None, None);
-    reqwest::Client::builder()
-        .user_agent("confman-tests")
-        .tls_backend_preconfigured(tls)
-        .no_proxy()
+    reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy()
 }
 
 pub(crate) async fn get(url: &str, key: Option<&str>) -> Result<HttpResponse, String> {

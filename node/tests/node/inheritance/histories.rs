@@ -1,7 +1,6 @@
 //! Randomised histories, run through the leader's validation and the real store. After each step, an independent oracle
 //! checks that every change to an effective value was approved under that namespace's rules, that no view gained a
 //! schema violation, and that every temporary value ends, is replaced, or has a recorded failure.
-//! The seeds take turns at cluster versions 3, 4 and the newest.
 //!
 //! `CONFMAN_INHERITANCE_SEEDS=5000` runs that many seeds; `CONFMAN_INHERITANCE_SEEDS=17..18` runs a range.
 

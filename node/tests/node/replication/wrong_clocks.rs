@@ -116,9 +116,9 @@ async fn time_from_a_wrong_start_is_reported_keeps_freezes_and_can_be_reset() {
         restored.assert_contains("already has the values");
         assert!(!is_written_ahead(&cluster, 2).await);
         ada.get("/admin/status").await.assert_omits("logTimeAheadSeconds");
-        for (query, is_sorted) in [("full=true", true), ("full=true&allTimes=true", false)] {
+        for (query, is_sorted) in [("?from=2000-01-01T00:00:00Z", true), ("", false)] {
             let export = ada
-                .get(&format!("/audit?{query}"))
+                .get(&format!("/audit{query}"))
                 .header("accept", "application/x-ndjson")
                 .await;
             export.assert_contains(&format!(r#""filtered":{is_sorted}}}"#));
@@ -127,7 +127,7 @@ async fn time_from_a_wrong_start_is_reported_keeps_freezes_and_can_be_reset() {
                 .lines()
                 .map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
             let times = lines.filter_map(|line| line["time"].as_str().map(str::to_owned));
-            assert_eq!(times.is_sorted(), is_sorted, "released verifiers need sorted times");
+            assert_eq!(times.is_sorted(), is_sorted, "only a whole export has the wrong times");
         }
     }
 }

@@ -5,7 +5,6 @@
 //! direct writes skip the latter, so a new warning there needs a condition in both. `may_read` decides which other
 //! namespaces a message may name.
 
-use confman_core::cluster_version::{EFFECTIVE_VIEWS_VERSION, Feature};
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SOAK_LABEL, effective_workflow, iter_lineage};
@@ -60,15 +59,10 @@ pub(super) fn unprotected_descendant_warning<V: Snapshot>(
         .map(KeyEffect::key);
     let key = key.or(effect.merged_keys().first().filter(|_| !bypassed.is_empty()));
     let names = bypassed.iter().map(|view| display_name(view, effect, may_read));
-    let from = if cluster.version < EFFECTIVE_VIEWS_VERSION {
-        ", from cluster version 3 on,"
-    } else {
-        ""
-    };
     Ok(key.map(|key| {
         let message = format!(
             "this changes the values of {}, bypassing stricter approval rules or a freeze there; set \
-             workflow.protectInherited{from} to enforce them",
+             workflow.protectInherited to enforce them",
             summarise_names(names)
         );
         Warning::new(Warning::UNPROTECTED_DESCENDANT, key, message)
@@ -123,8 +117,7 @@ impl Validator {
         // Secrets stay out of `ConfigMap`s, so a rollout of those tests the change only if one of its keys is no
         // secret.
         let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.is_masked());
-        let has_late_undo = state.has(Feature::LateUndo)?;
-        warnings.extend(auto_undo_warning(request, effect, is_projected, has_late_undo));
+        warnings.extend(auto_undo_warning(request, effect, is_projected));
 
         for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.is_masked()) {
             let live = state
@@ -282,13 +275,8 @@ fn has_failed_change(namespace: &ConfigNamespace) -> bool {
 
 /// Warns if no rollout or watch can trigger `autoUndo`, or if the undo window expires while the change is still
 /// watched. Rollouts cannot trigger an undo of secrets, which are not projected.
-fn auto_undo_warning(
-    request: &PublishRequest,
-    effect: &Effect,
-    is_projected: bool,
-    has_late_undo: bool,
-) -> Option<Warning> {
-    let window = request.options.undo_window.filter(|_| request.options.auto_undo)?;
+fn auto_undo_warning(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
+    request.options.undo_window.filter(|_| request.options.auto_undo)?;
     let (key, namespace) = (
         request.effective_changes().next()?.key,
         effect.own_view().lineage().first()?,
@@ -303,18 +291,12 @@ fn auto_undo_warning(
     let has_watch = is_managed && (rollout_settings.watch.is_some() || rollout_settings.rollout.is_some());
 
     let (code, message) = if has_watch || (has_rollout && is_projected) {
-        // With `Feature::LateUndo`, an automatic undo outlasts the request's own window, so the namespace's maximum is
-        // the limit.
-        let (limit, window) = if has_late_undo {
-            let workflow = effective_workflow(iter_lineage(effect.own_view().lineage()));
-            ("workflow.maxUndoWindow", workflow.effective_max_undo_window())
-        } else {
-            ("the undo window", window)
-        };
+        // An automatic undo outlasts the request's own window, so the namespace's maximum is the limit.
+        let window = effective_workflow(iter_lineage(effect.own_view().lineage())).effective_max_undo_window();
         let watched = Some(rollout_settings.longest_monitoring_period()).filter(|watched| window <= *watched)?;
         let message = format!(
-            "{limit} of {window} ends while the change is still watched, for at least {watched}; a later failure \
-             undoes nothing"
+            "workflow.maxUndoWindow of {window} ends while the change is still watched, for at least {watched}; a \
+             later failure undoes nothing"
         );
         (Warning::UNDO_WINDOW_TOO_SHORT, message)
     } else {

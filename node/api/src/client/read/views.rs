@@ -55,8 +55,7 @@ impl Client {
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
-    /// Like [`Self::list_effective_values`], for the published values without temporary changes. Nodes before 0.5
-    /// respond with 400.
+    /// Like [`Self::list_effective_values`], for the published values without temporary changes.
     pub async fn list_permanent_values(
         &self,
         namespace: &NamespacePath,
@@ -66,7 +65,7 @@ impl Client {
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
-    /// Like [`Self::list_permanent_values`], with the `failure` of each value. Nodes before 0.6 respond with 400.
+    /// Like [`Self::list_permanent_values`], with the `failure` of each value.
     pub async fn list_values_with_failures(
         &self,
         namespace: &NamespacePath,
@@ -84,7 +83,7 @@ impl Client {
     }
 
     /// Like [`Self::list_permanent_values`], as they would be after the open `request`. Fails with 403 at a secret that
-    /// the request changes. Nodes before 0.5 respond with 400.
+    /// the request changes.
     pub async fn list_values_after_request(
         &self,
         namespace: &NamespacePath,
@@ -185,7 +184,7 @@ impl Client {
         self.get(query.into_path("/api/v1/publish-requests")).await
     }
 
-    /// Lists one page of the active activations in `namespace` and below, with their keys. Nodes before 0.5.0 answer 400.
+    /// Lists one page of the active activations in `namespace` and below, with their keys.
     pub async fn list_activations(
         &self,
         namespace: Option<&NamespacePath>,

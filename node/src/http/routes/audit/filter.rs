@@ -13,7 +13,6 @@ use serde::de::IntoDeserializer as _;
 use serde::de::value::Error;
 
 use crate::http::extract::context::{RequestContext, bad_parameter};
-use crate::http::released_clients;
 
 const MAX_CACHED_SETS: usize = 1_000;
 
@@ -29,8 +28,6 @@ pub(super) struct AuditFilter {
     from: Option<Timestamp>,
     /// Latest event time, exclusive.
     to: Option<Timestamp>,
-    /// Set for clients before 0.3, which fail on a page or export that has an unknown action.
-    hides_comments: bool,
     /// Whether each of the change sets that were loaded last has `key`.
     sets: BTreeMap<RequestId, bool>,
 }
@@ -64,7 +61,6 @@ impl ActorFilter {
 impl AuditFilter {
     pub(super) fn from_query(ctx: &RequestContext) -> Result<Self, Problem> {
         let filter = Self {
-            hides_comments: released_clients::hides_comments(ctx.headers()),
             actor: parse_parameter(ctx, "actor", ActorFilter::parse)?,
             key: parse_parameter(ctx, "key", ConfigKey::parse_typed)?,
             action: parse_parameter(ctx, "action", parse_action)?,
@@ -80,14 +76,8 @@ impl AuditFilter {
         }
     }
 
-    /// Hidden comments do not count as a filter, because no rule that an export is verified by depends on them.
     pub(super) fn is_empty(&self) -> bool {
-        let hides_comments = self.hides_comments;
-        *self
-            == Self {
-                hides_comments,
-                ..Self::default()
-            }
+        *self == Self::default()
     }
 
     pub(super) fn matches(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> Result<bool, ReadError> {
@@ -119,7 +109,6 @@ impl AuditFilter {
         self.actor.as_ref().is_none_or(|actor| is_by(event, actor))
             && self.action.is_none_or(|action| event.action == action)
             && self.request.as_ref().is_none_or(|expected| request == Some(expected))
-            && !(self.hides_comments && event.action == AuditAction::RequestCommented)
             && self.kind.is_none_or(|kind| event.detail().kind == kind)
     }
 

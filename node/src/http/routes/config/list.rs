@@ -126,7 +126,7 @@ pub(super) async fn list(
         next,
         has_secrets,
     } = partial?;
-    let suffix = cursor::index_suffix(app.reader.state(), index);
+    let suffix = cursor::index_suffix(index);
     let next_cursor = next.map(|position| cursor::encode(ctx, &(position.to_cursor_text() + &suffix)));
     body.extend_from_slice(b"],\"pagination\":");
     let pagination = Pagination {
@@ -326,7 +326,7 @@ impl ListPosition {
     }
 }
 
-/// Returns the position to start from and, if the cursor has it, the log index of the previous page.
+/// Returns the position to start from and, with a cursor, the log index of the previous page.
 fn start_position(ctx: &RequestContext, namespace: &NamespacePath) -> Result<(ListPosition, Option<u64>), Problem> {
     let Some(text) = cursor::decode(ctx)? else {
         let namespace = namespace.clone();
@@ -339,5 +339,5 @@ fn start_position(ctx: &RequestContext, namespace: &NamespacePath) -> Result<(Li
         key => Some(ConfigKey::parse(key).map_err(|_| cursor::invalid_cursor())?),
     };
     let namespace = NamespacePath::parse(path).map_err(|_| cursor::invalid_cursor())?;
-    Ok((ListPosition { namespace, key }, since))
+    Ok((ListPosition { namespace, key }, Some(since)))
 }

@@ -11,13 +11,11 @@ use std::collections::BTreeMap;
 
 use confman_api::deploy::{DeployRequest, DeployScopes, FileContent};
 use confman_api::limits;
-use confman_core::cluster_version::Feature;
 use confman_core::deploy::{DeployBase, refuse_secret, withheld_from_config_maps};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{DeployedValue, PublishDeploy};
 use confman_core::snapshot::{Snapshot, lineage};
-use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_formats::write::{Layout, to_flat_text};
 use confman_store::SnapshotView;
@@ -49,11 +47,7 @@ impl Plan {
                 user: request.user.clone(),
                 changes: BTreeMap::new(),
                 is_applied: request.is_applied,
-                // This is left out until the cluster version supports staged deploys.
-                has_other_readers: view
-                    .has(Feature::StagedDeploys)?
-                    .then_some(request.has_other_readers)
-                    .flatten(),
+                has_other_readers: request.has_other_readers,
                 verdict: None,
             },
             obstacle: None,

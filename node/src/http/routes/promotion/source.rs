@@ -14,7 +14,6 @@ use confman_api::delivery::{DeliveryState, DeliveryView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::promotion::{KeyProgressView, PromotedEdit, PromotedValue, PromotionSourceBody, PromotionSourceView};
 use confman_core::access::Action;
-use confman_core::cluster_version::Feature;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::places::{Edits, Fate};
@@ -181,13 +180,6 @@ fn of_request(
         };
 
         let is_gone = !edit.sensitive && is_partly_dropped(gate, &request, &change)?;
-        // Before cluster version 7 no revert is recorded, so whatever looks like one stops the promotion.
-        if is_gone && !gate.view.has(Feature::RecordedReverts)? {
-            return Ok(Err(format!(
-                "{key} no longer has all of publish request {id}; {PROMOTE_OTHERS}"
-            )));
-        }
-
         source.edits.push(edit);
         let dropped = is_gone.then(|| DeliveryView {
             message: DROPPED.to_owned(),
@@ -233,13 +225,9 @@ fn is_partly_dropped(
     let (view, namespace, key) = (gate.view, &request.namespace, change.key);
     let mut history = History::new(view);
     let top = history.top(namespace, key)?;
-    // `own` is the key's current state in the request's namespace, without temporary changes. From cluster version 7
-    // on, failed changes are left out too. Its `digest` is `None` if the key has no value.
-    let own = if view.has(Feature::RecordedReverts)? {
-        history.last_good_at(namespace, key, top.number)?
-    } else {
-        history.permanent_up_to(namespace, key, top.number)?
-    };
+    // `own` is the key's current state in the request's namespace, without temporary and failed changes. Its
+    // `digest` is `None` if the key has no value.
+    let own = history.last_good_at(namespace, key, top.number)?;
     // No later change counts for this key, so none can have dropped anything.
     if Some(own.index) <= request.published_index() {
         return Ok(false);

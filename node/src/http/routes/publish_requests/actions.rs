@@ -20,7 +20,6 @@ use confman_api::problem::Problem;
 use confman_api::publish_request::{ObjectView, RefusalView, ReviewView};
 use confman_core::access::Action;
 use confman_core::backlog;
-use confman_core::cluster_version::Feature;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::namespace::{ConfigNamespace, effective_channels, iter_lineage};
@@ -430,15 +429,7 @@ impl ActionFinder {
             return Ok(None);
         };
 
-        // Before cluster version 5, a decision cannot name its change, and would hit the running ones.
-        let can_name = view.has(Feature::UnsettledChanges)?;
-        let would_miss =
-            (rollout.attempt.is_some() && !change.is_running()) || (change.has_failed() && kind == ActionKind::Abort);
-        if !can_name && would_miss {
-            return Ok(None);
-        }
-
-        let request = RequestId::parse(&change.id()).ok().filter(|_| can_name);
+        let request = RequestId::parse(&change.id()).ok();
         let decision = if kind == ActionKind::Abort {
             RolloutDecision::Abort
         } else {

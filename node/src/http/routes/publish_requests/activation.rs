@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use confman_api::problem::Problem;
 use confman_api::temporary::TemporaryView;
-use confman_core::cluster_version::Feature;
 use confman_core::ids::{Period, RequestId};
 use confman_core::log_time::seconds_ahead;
 use confman_core::publish_request::PublishRequest;
@@ -55,19 +54,12 @@ fn find_by_name(page: &mut PageHistory<'_, '_>, standby: &PublishRequest) -> Res
     Ok(found.into_values().collect())
 }
 
-/// Lists the activations that ending `standby` must end one by one, oldest first. Before cluster version 5 there are
-/// none, since ending the last one takes back the earlier ones too.
+/// Lists the activations that ending `standby` must end one by one, oldest first.
 pub(super) async fn list_to_end(app: &App, standby: &PublishRequest) -> Result<Vec<RequestId>, Problem> {
     app.read_barrier().await?;
     let standby = standby.clone();
-    app.read_blocking(move |view| {
-        if view.has(Feature::UnsettledChanges)? {
-            find_by_name(&mut PageHistory::new(view), &standby)
-        } else {
-            Ok(Vec::new())
-        }
-    })
-    .await
+    app.read_blocking(move |view| find_by_name(&mut PageHistory::new(view), &standby))
+        .await
 }
 
 /// Like [`TemporaryView::from_request`], with `is_active` derived from what can be served.

@@ -20,7 +20,6 @@ use super::{activation, begin_write, carriers, parse_path, view_after_write};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
-use crate::http::released_clients::shows_delivery;
 use crate::http::response::reply;
 use crate::http::routes::delivery;
 
@@ -72,7 +71,7 @@ pub(crate) async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Resul
     }
 
     let mut view = view_after_write(app, ctx, *request, result.index).await?;
-    if decision == Decision::Undo && shows_delivery(ctx.headers()) {
+    if decision == Decision::Undo {
         // The undo has taken effect, so ignore a failure to catch up.
         let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
         view.delivery = Some(DeliveryView {

@@ -36,7 +36,6 @@ use crate::auth::subtree::{ReadableSubtree, Subtrees};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
-use crate::http::released_clients::shows_delivery;
 use crate::http::response::listing;
 use crate::http::routes::delivery;
 use crate::http::routes::page_history::PageHistory;
@@ -160,7 +159,7 @@ impl RequestListQuery {
             is_active,
             words,
             with_keys: ctx.bool_parameter("keys")?,
-            with_delivery: shows_delivery(ctx.headers()),
+            with_delivery: true,
             submitter,
             waiting_for,
             before: cursor::decode(ctx)?.map(|text| parse_cursor(&text)).transpose()?,

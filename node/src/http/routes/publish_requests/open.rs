@@ -8,12 +8,10 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::OpenRequestBody;
 use confman_core::access::Action;
-use confman_core::cluster_version::Feature;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, OpenRequest};
 use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
-use confman_core::request_names::ById;
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueError};
 use http::header::LOCATION;
@@ -23,7 +21,7 @@ use serde::de::IgnoredAny;
 
 use super::super::write;
 use super::unreviewed::{view_after_submission, warnings_before_write};
-use super::{PREFIX, restore, revert, reverted, view_with_review};
+use super::{PREFIX, restore, revert, view_with_review};
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::reply;
@@ -58,7 +56,7 @@ pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<
         }
         (None, None, Some(time)) => {
             let restore = restore::plan_restore(app, &submission.namespace, time).await?;
-            expected_revision = expected_revision.or(restore.revision);
+            expected_revision = expected_revision.or(Some(restore.revision));
             restore.changes
         }
         (Some(_) | None, _, _) => return Err(invalid_changes("give exactly one of changes, reverts and restoreTo")),
@@ -66,7 +64,6 @@ pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<
     check_key_count(changes.len())?;
 
     let spec = RequestSpec::from_changes(submission.namespace.to_string(), changes);
-    let records_reverts = app.reader.state().cluster_version() >= Feature::RecordedReverts.version();
     let command = Command::OpenRequest(OpenRequest {
         actor: incoming.actor.clone(),
         spec: RequestSpec {
@@ -75,7 +72,7 @@ pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<
             options,
             expected_revision,
             amends: submission.amends,
-            reverts: submission.reverts.clone().filter(|_| records_reverts),
+            reverts: submission.reverts,
             ..spec.ok_or_else(|| invalid_changes("changes is empty"))?
         },
         namespace: submission.namespace.clone(),
@@ -84,9 +81,8 @@ pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<
     });
 
     if is_dry_run {
-        let unrecorded = submission.reverts.filter(|_| !records_reverts);
         // Boxed, so that a real submission keeps a small future.
-        return Box::pin(dry_run(app, ctx, submission.namespace, command, unrecorded)).await;
+        return Box::pin(dry_run(app, ctx, submission.namespace, command)).await;
     }
 
     let warnings = warnings_before_write(app, Some(ctx.authenticated()?), &command).await;
@@ -105,13 +101,11 @@ pub(crate) async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<
 }
 
 /// Validates and applies the command against a snapshot of this node's state, without storing anything.
-/// `unrecorded` is the request that it reverts, if the cluster version cannot record that.
 async fn dry_run(
     app: &App,
     ctx: &RequestContext,
     namespace: NamespacePath,
     mut command: Command,
-    unrecorded: Option<RequestId>,
 ) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
     let (validator, state) = (app.validator.clone(), app.reader.state().clone());
@@ -137,18 +131,7 @@ async fn dry_run(
     // Replace the generated ID, because a real request at the next log index could get the same one.
     request.id = RequestId::parse("dry-run").map_err(|error| storage_problem(&error))?;
 
-    let mut leftovers = Vec::new();
-    if let Some(id) = unrecorded {
-        let revert = request.clone();
-        // Loading the reverted request has shown that the caller may read it.
-        leftovers = app
-            .read_values(move |gate| reverted::leftovers(gate, &revert, &id, &|_| true, &ById))
-            .await?;
-    }
-
-    let mut view = view_with_review(app, *request, Some(ctx.authenticated()?)).await?;
-    reverted::add_warnings(&mut view.warnings, leftovers);
-    reply::json(&view)
+    reply::json(&view_with_review(app, *request, Some(ctx.authenticated()?)).await?)
 }
 
 /// Names the secrets among the invalid keys, so that an editor knows which values it must not store.

@@ -10,7 +10,6 @@ use std::ops::Bound;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::audit::AuditEvent;
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::publish_request::KeyChange;
 use confman_core::state::StateView as _;
@@ -23,8 +22,8 @@ use crate::validate::baseline::permanent_layer;
 /// The changes that return a namespace to an earlier time.
 pub(super) struct RestorePlan {
     pub(super) changes: Vec<KeyChange>,
-    /// The content revision that the changes were computed from; `None` before cluster version 3.
-    pub(super) revision: Option<u64>,
+    /// The content revision that the changes were computed from.
+    pub(super) revision: u64,
 }
 
 /// Returns the changes that give the keys of `namespace` the permanent values that they had at `time`.
@@ -119,9 +118,6 @@ fn compute_restore_plan(
         }
     }
 
-    let is_supported = view
-        .cluster()?
-        .is_some_and(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
-    let revision = is_supported.then(|| view.content_revision(namespace)).transpose()?;
+    let revision = view.content_revision(namespace)?;
     Ok(Some(RestorePlan { changes, revision }))
 }

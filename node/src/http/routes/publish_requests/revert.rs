@@ -17,7 +17,6 @@
 use confman_api::merge::{ConflictedFile, has_conflict_markers};
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
-use confman_core::cluster_version::Feature;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::places::{Edits, Fate};
@@ -35,7 +34,6 @@ use crate::auth::access::{inheritance_layers, is_allowed};
 use crate::http::App;
 use crate::http::extract::body::invalid_value_problem;
 use crate::http::extract::context::{RequestContext, storage_problem};
-use crate::http::released_clients::drops_planned_values;
 use crate::http::request_names::ReadableNames;
 use crate::merge::{MAX_LINES, ValueEdit, count_lines};
 use crate::validate::Gate;
@@ -84,20 +82,7 @@ pub(super) async fn changes_to_revert(
         let names = ReadableNames::new(gate.view, Some(&caller));
         Ok(plan.map_err(|refusal| refusal.into_problem(&names.name(&request.id))))
     });
-    let changes = plan.await??;
-    // An older client submits the changes of a dry run without their values, and a `Put` without a value would publish
-    // the key's draft.
-    if let Some(merged) = changes.iter().find(|change| change.operation == Operation::Put)
-        && drops_planned_values(ctx.headers())
-        && ctx.bool_parameter("dryRun")?
-    {
-        return Err(conflict(format!(
-            "reverting publish request {id} gives {} a new value, which needs a client of 0.6 or later; upgrade the \
-             plugin, or submit the values that you want",
-            merged.key
-        )));
-    }
-    Ok(changes)
+    plan.await?
 }
 
 fn conflict(detail: String) -> Problem {
@@ -208,8 +193,7 @@ pub(super) struct EditedFile {
 
 /// Plans the revert of `request` in `namespace`, key by key. The changes in `resolved` are taken as they are.
 ///
-/// A conflict in one key refuses the whole plan. A key in which nothing is left of the request is skipped. Before
-/// cluster version 5, a revert in the request's own namespace merges nothing, and only restores the earlier versions.
+/// A conflict in one key refuses the whole plan. A key in which nothing is left of the request is skipped.
 pub(super) fn plan_revert(
     gate: &Gate<'_, '_>,
     request: &PublishRequest,
@@ -217,14 +201,6 @@ pub(super) fn plan_revert(
     resolved: &[KeyChange],
 ) -> Result<RevertPlan, ReadError> {
     let view = gate.view;
-    if !view.has(Feature::UnsettledChanges)? && *namespace == request.namespace {
-        if !resolved.is_empty() {
-            let detail = "this cluster version does not merge reverts; submit the values that you want";
-            return Ok(Err(Refusal::Explained(detail.to_owned())));
-        }
-        return plan_exact_inverse(view, request);
-    }
-
     let mut planner = Planner {
         gate,
         history: History::new(view),
@@ -272,7 +248,6 @@ pub(super) fn plan_revert(
 
 /// Expects each key at the version that `request` wrote, so that the state machine refuses the plan if one has changed.
 fn plan_exact_inverse(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<RevertPlan, ReadError> {
-    let can_expect_deletions = view.has(Feature::EffectiveViews)?;
     let mut history = History::new(view);
     let mut changes = Vec::new();
     for change in request.effective_changes() {
@@ -291,12 +266,7 @@ fn plan_exact_inverse(view: &SnapshotView<'_>, request: &PublishRequest) -> Resu
             ))));
         }
         let target = history.last_good_at(&request.namespace, key, change.base_version)?;
-        let expected = if is_deleted && !can_expect_deletions {
-            0
-        } else {
-            published
-        };
-        changes.push(KeyChange::for_restore(key.clone(), target.number, expected));
+        changes.push(KeyChange::for_restore(key.clone(), target.number, published));
     }
     Ok(Ok(changes))
 }
@@ -344,13 +314,12 @@ impl Planner<'_, '_, '_> {
         };
         let own_index = self.request.published_index();
         let outcomes = self.history.outcomes(self.namespace, change.key)?;
-        let records_failures = self.gate.view.has(Feature::LastingFailures)?;
         // A change that was stopped only for carrying the request is not treated as failed: the revert repairs it.
         // To carry the request is to keep one of its edits, as the next edit of a file usually does. `needs` records
         // that, and `outcomes` has the versions that have failed themselves.
         let is_only_stopped = |layer: &Layer, stopped: &WithheldChange| {
             let carries_request = own_index.is_some_and(|index| stopped.needs.contains(&(change.key.clone(), index)));
-            records_failures && carries_request && outcomes.failure_of(layer.original).is_none()
+            carries_request && outcomes.failure_of(layer.original).is_none()
         };
         let newest = stack.unsettled.iter().find(|(layer, unsettled)| {
             let has_failed = unsettled.change.has_failed() && !is_only_stopped(layer, &unsettled.change);

@@ -203,7 +203,6 @@ impl EventStream {
     fn reset_after_switch(&mut self) -> Option<Bytes> {
         let namespaces = self.watcher.feed().state().namespaces();
         let index = self.staged.take_switch(&namespaces, self.watcher.scope())?;
-        // Released clients reject any reason that they do not know.
         let reason = ResetReason::Unknown;
         Some(format_event(None, RESET_EVENT, &ResetView { reason, index }))
     }

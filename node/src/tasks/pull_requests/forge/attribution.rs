@@ -32,7 +32,7 @@ const MAX_DEPTH: u8 = 4;
 /// How many pages of closed pull requests are searched for those that a push merged.
 const MAX_MERGE_PAGES: usize = 20;
 /// How many pages of the record of pushes to read, at each attempt.
-pub(super) const ATTEMPTS: [usize; 3] = [1, 5, MAX_PAGES];
+const ATTEMPTS: [usize; 3] = [1, 5, MAX_PAGES];
 
 /// The parts of a change, each of which is traced separately. A part is a key, or `None` for the publishing options.
 type Parts = BTreeSet<Option<ConfigKey>>;

@@ -14,10 +14,7 @@ use super::pushes::{Merged, Push, PushKind, Pushes, Recording, Span};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
 /// Gitea records a push from a queue, and leaves out those of users who hide their activity.
-const RECORDING: Recording = Recording {
-    lag_ms: 30_000,
-    has_gaps: true,
-};
+const RECORDING: Recording = Recording { lag_ms: 30_000 };
 /// Without these, Gitea computes a diff and checks a signature for every commit.
 const WITHOUT_DIFFS: [(&str, &str); 3] = [("stat", "false"), ("files", "false"), ("verification", "false")];
 
@@ -88,7 +85,6 @@ impl Dialect for Gitea {
 struct Event {
     #[serde(rename = "type")]
     kind: String,
-    user: Option<Account>,
     created_at: Timestamp,
     #[serde(default)]
     review_id: u64,
@@ -165,10 +161,8 @@ async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<History> {
         review.submitted_at = submissions.map(|it| it.created_at).max().max(review.submitted_at);
         review.into_decision()
     });
-    let pushers = events("pull_push").map(|event| Account::to_user(event.user.as_ref()));
     Ok(History {
         reviews: reviews.collect(),
-        pushers: pushers.collect(),
         retargeted_at: events("change_target_branch").map(|event| event.created_at).max(),
         // After a manual merge, the pull request's `merged_at` is the author date of a commit, which anyone can choose.
         merged_at: events("merge_pull").map(|event| event.created_at).min(),

@@ -11,10 +11,7 @@ use super::model::{Account, History, Id, Object, ObjectId, PullRequest, Review};
 use super::pushes::{Merged, Push, PushKind, Pushes, Recording, Span};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
-const RECORDING: Recording = Recording {
-    lag_ms: 0,
-    has_gaps: false,
-};
+const RECORDING: Recording = Recording { lag_ms: 0 };
 const BASE_CHANGES: [&str; 3] = [
     "base_ref_changed",
     "automatic_base_change_succeeded",
@@ -158,7 +155,6 @@ async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<History> {
     let retargeted_at = times.filter(|at| Some(*at) <= pull.merged_at).max();
     Ok(History {
         reviews: reviews.into_iter().filter_map(Review::into_decision).collect(),
-        pushers: Vec::new(),
         retargeted_at,
         merged_at: pull.merged_at,
     })

@@ -225,8 +225,6 @@ impl Review {
 /// What happened to a pull request while it was open.
 pub(super) struct History {
     pub(super) reviews: Vec<(ForgeReview, Option<ObjectId>)>,
-    /// The pushers that the pull request's own events name, which may not be all.
-    pub(super) pushers: Vec<ForgeUser>,
     pub(super) retargeted_at: Option<Timestamp>,
     pub(super) merged_at: Option<Timestamp>,
 }

@@ -16,8 +16,6 @@ use super::model::{ObjectId, PullRequest};
 pub(super) struct Recording {
     /// How much too late the time of a push can be.
     pub(super) lag_ms: i64,
-    /// Whether pushes can be left out.
-    pub(super) has_gaps: bool,
 }
 
 /// How far back the record of pushes is needed.
@@ -192,33 +190,6 @@ impl Pushes {
         approved_at.is_none_or(|at| self.base.iter().any(|push| push.at < at))
     }
 
-    /// Returns who pushed from the head branch's creation to its merge at `last`; `None` unless all of that is recorded.
-    ///
-    /// This is the rule before cluster version 4. A branch's name can be reused, and a branch can be deleted and restored while its pull request exists.
-    pub(super) fn pushers(&self, pull: &PullRequest, last: &ObjectId) -> Option<Vec<ForgeUser>> {
-        let merged_at = pull.merged_at?;
-        let is_last = |push: &Push, by| push.after.as_ref() == Some(last) && push.at <= by;
-        let end = self.head.iter().rposition(|push| is_last(push, merged_at));
-        let end = end.or_else(|| {
-            self.head
-                .iter()
-                .position(|push| is_last(push, self.with_lag(merged_at)))
-        })?;
-        let is_start = |push: &Push| push.kind == PushKind::Creation && push.at <= self.with_lag(pull.created_at);
-        let start = self.head.iter().take(end + 1).rposition(is_start)?;
-        let pushes: Vec<_> = (self.head.iter().enumerate().skip(start))
-            .filter(|(index, push)| push.kind != PushKind::Deletion && (*index <= end || push.at <= merged_at))
-            .collect();
-        // Gitea leaves out the pushes of users who hide their activity, so each push must continue a recorded one.
-        let is_continuation = |(index, push): &(usize, &Push)| {
-            let is_restored = push.kind == PushKind::Creation;
-            let from = if is_restored { &push.after } else { &push.before };
-            from.is_some() && pushes.iter().any(|(other, it)| other != index && it.after == *from)
-        };
-        let is_complete = !self.recording.has_gaps || pushes.iter().skip(1).all(is_continuation);
-        is_complete.then(|| pushes.iter().map(|(_, push)| push.pusher.clone()).collect())
-    }
-
     /// Returns where the base branch may have been when `commit` was reviewed `at` that time; `None` if unknown.
     pub(super) fn tips_at(&self, at: Timestamp, commit: &ObjectId, merge: &ObjectId) -> Option<Vec<TipRange<'_>>> {
         let latest = self.with_lag(at);
@@ -266,14 +237,8 @@ mod tests {
     use super::super::model::Account;
     use super::*;
 
-    const GITHUB: Recording = Recording {
-        lag_ms: 0,
-        has_gaps: false,
-    };
-    const GITEA: Recording = Recording {
-        lag_ms: 30_000,
-        has_gaps: true,
-    };
+    const GITHUB: Recording = Recording { lag_ms: 0 };
+    const GITEA: Recording = Recording { lag_ms: 30_000 };
 
     fn id(digit: &str) -> Option<ObjectId> {
         ObjectId::parse(&digit.repeat(40)).ok()
@@ -302,30 +267,6 @@ mod tests {
             }
         };
         text.split_whitespace().map(push).collect()
-    }
-
-    #[test]
-    fn pushers_are_known_only_from_creation_to_merge() {
-        // The pull request was opened at second 10, and merged at second 100 with `f` as its last commit.
-        for (case, forge, head, expected) in [
-            ("deleted pusher", GITHUB, "5:>a:1 15:a>f:0", Some(vec![1, 0])),
-            ("no creation", GITHUB, "15:a>f:1", None),
-            ("no last commit", GITHUB, "5:>a:1", None),
-            ("name reused", GITHUB, "1:>c:2 5:>f:1 101:>b:3", Some(vec![1])),
-            ("restored", GITHUB, "5:>f:2 15:f>:3 16:>f:1", Some(vec![2, 1])),
-            ("restored", GITEA, "5:>f:2 55:f>:3 56:>f:1", Some(vec![2, 1])),
-            ("restored elsewhere", GITEA, "5:>a:2 55:a>:3 56:>f:1", None),
-            ("recorded late", GITEA, "12:>a:1 102:a>f:2 103:f>b:3", Some(vec![1, 2])),
-            ("reordered", GITEA, "5:>a:1 50:b>f:3 50:a>b:2", Some(vec![1, 3, 2])),
-            ("hidden push", GITEA, "5:>a:1 50:b>f:1", None),
-            ("renamed", GITEA, "5:>:1 50:b>f:2", None),
-        ] {
-            let mut pushes = Pushes::new(forge);
-            pushes.head = parse(head);
-            let users = pushes.pushers(&PullRequest::example(1, Some(100), 100), &id("f").expect("an ID"));
-            let ids = users.map(|users| users.iter().map(|user| user.id).collect());
-            assert_eq!(ids, expected, "{case}");
-        }
     }
 
     #[test]

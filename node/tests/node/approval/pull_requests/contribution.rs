@@ -253,26 +253,6 @@ async fn teams_make_people_without_aliases_or_ids() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs GitHub's API description; run `make github`"]
-async fn released_client_neither_sees_nor_erases_bots_and_teams() {
-    const AGENT: &str = "confman-client/0.3.0";
-    let harness = Harness::start_with(1, |identity| {
-        identity["forges"][0]["bots"] = json!(["renovate"]);
-        identity["forges"][0]["teams"] = json!({"acme/leads": "group:leads"});
-    })
-    .await;
-    let ada = harness.user("ada");
-    let seen = ada.get("/admin/identity").header("user-agent", AGENT).await;
-    seen.assert_omits("bots");
-    seen.assert_omits("teams");
-    let written = ada
-        .put("/admin/identity", seen.json())
-        .header("user-agent", AGENT)
-        .await;
-    written.assert_status(200);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs GitHub's API description; run `make github`"]
 async fn promotion_of_a_queue_group_counts_only_those_who_wrote_none_of_it() {
     let harness = Harness::start(1).await;
     for (reviewer, state, note) in [

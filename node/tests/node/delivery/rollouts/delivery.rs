@@ -109,14 +109,6 @@ async fn state_and_timeline_follow_offered_actions() {
     staged.step(RolloutStep::Advance).await;
     assert_state(tree, &request, "Delivered").await;
     assert_eq!(take(tree, "eve", &request, "revert").await, "approvals");
-
-    let released = tree
-        .user("pat")
-        .get(&request_path(&request))
-        .header("user-agent", "confman-client/0.4.0")
-        .await
-        .json();
-    assert_eq!(released.get("delivery").or(released.get("actions")), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]

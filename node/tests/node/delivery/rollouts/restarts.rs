@@ -1,15 +1,12 @@
 //! Stages that restart applications which read only at start-up.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman_api::rollout::{MoveRollout, RolloutStep, SelectedPod};
-use confman_core::namespace::NamespaceSettings;
-use confman_core::proposal::Command;
+use confman_api::rollout::{RolloutStep, SelectedPod};
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::{Staged, parse, roles};
+use super::{Staged, roles};
 use crate::harness::http::{HttpRequest, HttpResponse};
 use crate::inheritance::tree::Tree;
 
@@ -123,49 +120,4 @@ async fn fingerprint_follows_the_stages_and_returns_after_an_undo() {
     assert_eq!(staged.state().await.stage_views[2].fingerprint, canary);
     staged.tree.undo(&request).await.assert_status(200);
     assert_eq!(are_good().await, [true; 3]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn released_client_keeps_the_new_fields_of_a_stage() {
-    const AGENT: &str = "confman-client/0.4.0";
-    let staged = restarting().await;
-    let ada = staged.tree.user("ada");
-    let path = format!("/namespaces{}", staged.path);
-    let mut view = ada.get(&path).header("user-agent", AGENT).await.json();
-    let mut settings: NamespaceSettings = serde_json::from_value(view["settings"].take()).expect("no new member");
-    assert_eq!(settings.min_cluster_version(), 5);
-    settings.description = Some("the shop".to_owned());
-    ada.put(&path, &settings)
-        .header("user-agent", AGENT)
-        .await
-        .assert_status(200);
-    let first = ada.get(&path).await.json()["settings"]["rollout"]["stages"][0].take();
-    assert_eq!(first["restart"], true);
-    assert_eq!(first["perWorkload"], true);
-}
-
-#[test]
-fn new_steps_need_cluster_version_five() {
-    for (step, version) in [
-        (RolloutStep::Advance, 4),
-        (RolloutStep::Adopt { up_to: 1 }, 5),
-        (RolloutStep::AwaitPods { is_waiting: true }, 5),
-        (RolloutStep::Finish { results: Vec::new() }, 5),
-        (RolloutStep::Requeue { cause: String::new() }, 5),
-        (
-            RolloutStep::Blame {
-                changes: BTreeSet::new(),
-                cause: String::new(),
-            },
-            5,
-        ),
-    ] {
-        let command = Command::MoveRollout(MoveRollout {
-            namespace: parse("/shop"),
-            revision: 1,
-            step,
-            batch: None,
-        });
-        assert_eq!(command.min_cluster_version(), version, "{command:?}");
-    }
 }

@@ -2,7 +2,7 @@
 //!
 //! The people are those of [`Tree`]. `key:reader` is every rollout's canary, and `key:stranger` another application.
 
-use std::sync::{Arc, LazyLock, Weak};
+use std::sync::{Arc, Weak};
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::rollout::{MoveRollout, RolloutState, RolloutStep};
@@ -32,23 +32,13 @@ pub(super) type Values = Map<String, Value>;
 /// The body of an accepted command, or the problem with which it was refused.
 pub(super) type Answer = Result<Value, Value>;
 
-/// Returns whether the node is a release before 0.5.0, whose decisions cannot name a request.
-pub(super) fn decides_whole_rollouts() -> bool {
-    static IS_OLD: LazyLock<bool> = LazyLock::new(|| is_released() && released_node().1.cluster_version < 5);
-    *IS_OLD
-}
-
-fn is_released() -> bool {
-    std::env::var_os("CONFMAN_RELEASED").is_some()
-}
-
 pub(super) async fn shared_node() -> Arc<(TokenIssuer, Cluster)> {
     let mut shared = SHARED_NODE.lock().await;
     if let Some(node) = shared.upgrade() {
         return node;
     }
     let mut cluster = Cluster::prepare(Settings::nodes(1).direct_writes());
-    if is_released() {
+    if std::env::var_os("CONFMAN_RELEASED").is_some() {
         cluster.set_binary_and_env(&released_node().0, "CONFMAN_LOG", "info");
     }
     cluster.start_node(0);
@@ -103,7 +93,7 @@ impl Site {
         self.set_rollout(level, true).await.expect("the rollout is added");
     }
 
-    /// Adds or removes the rollout through the label, which released nodes know too.
+    /// Adds or removes the rollout through the label.
     pub(super) async fn set_rollout(&self, level: usize, is_on: bool) -> Answer {
         let current = self.tree.namespace(&self.paths[level]).await;
         let mut settings = json!({"governance": current["settings"]["governance"]});
@@ -213,13 +203,7 @@ impl Site {
 
     /// Promotes, aborts or retries `request`, with a second publisher if the node asks for one.
     pub(super) async fn try_decide(&self, level: usize, action: &str, request: &Value) -> Answer {
-        let body = if !decides_whole_rollouts() {
-            json!({"action": action, "request": request["id"]})
-        } else if action == "retry" {
-            json!({"action": "promote", "retry": true})
-        } else {
-            json!({"action": action})
-        };
+        let body = json!({"action": action, "request": request["id"]});
         let rollout = self.post_decision("pat", level, &body).await?;
         if action != "abort" && rollout["promotedBy"].is_string() {
             return self.post_decision("pam", level, &body).await;

@@ -11,7 +11,6 @@ use std::rc::Rc;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::publish_request::RequestState;
 use confman_core::state::Change;
-use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use proptest::prelude::RngExt as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use serde_json::json;
@@ -21,9 +20,7 @@ use super::model::{KEYS, Key, PATHS, Path, Seconds, State};
 use super::oracle::{Counts, Oracle, Step, check_proposal, has_state, request_id};
 use super::replica::Replica;
 
-const EPISODES: usize = 90;
-/// Activations and expiries add steps, so that fewer episodes take as long.
-const EPISODES_AT_VERSION_4: usize = 85;
+const EPISODES: usize = 85;
 const MINUTE: Seconds = 60;
 
 pub(super) struct Generator {
@@ -59,12 +56,7 @@ impl Drop for Generator {
 impl Generator {
     pub(super) fn run(seed: u64) -> Counts {
         let is_upgraded = seed % 4 == 3;
-        let version = match seed % 3 {
-            0 => 3,
-            1 => 4,
-            _ => SUPPORTED_CLUSTER_VERSION,
-        };
-        let replica = Replica::start(&json!({"requireApproval": seed % 10 == 9}), version, is_upgraded);
+        let replica = Replica::start(&json!({"requireApproval": seed % 10 == 9}), is_upgraded);
         let mut generator = Self {
             seed,
             random: TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4)),
@@ -77,15 +69,11 @@ impl Generator {
             key: KEYS[0],
             path: PATHS[0],
             can_interrupt: false,
-            log: format!(
-                "cluster version {version}; protectInherited defaults to {}\n",
-                !is_upgraded
-            ),
+            log: format!("protectInherited defaults to {}\n", !is_upgraded),
         };
         generator.build_tree();
         generator.can_interrupt = true;
-        let episodes = if version >= 4 { EPISODES_AT_VERSION_4 } else { EPISODES };
-        for _ in 0..episodes {
+        for _ in 0..EPISODES {
             if generator.chance(25) {
                 generator.key = generator.pick(&KEYS);
             }

@@ -58,10 +58,6 @@ pub(super) struct State {
     pub(super) isolated: Vec<Path>,
     pub(super) entries: BTreeMap<(Path, Key), Entry>,
     pub(super) protects_by_default: bool,
-    /// Whether deleting a namespace counts as a change of its view, and omitted approvals are inherited.
-    pub(super) is_version_4: bool,
-    /// Whether ended changes leave no trace, and temporary overrides shield nothing.
-    pub(super) is_version_5: bool,
 }
 
 /// The workflow that applies in a namespace.

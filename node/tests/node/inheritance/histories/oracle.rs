@@ -77,14 +77,13 @@ pub(super) struct Publication {
     pub(super) after: Rc<State>,
     /// For each key that had a temporary value, the last state in which it had none.
     permanent: BTreeMap<Key, Rc<State>>,
-    /// From cluster version 5, `before` without its temporary values.
+    /// `before` without its temporary values.
     lasting: State,
 }
 
 /// How a version came about.
 #[derive(Clone, Copy)]
 struct Write {
-    approvals: usize,
     /// Whether an expiring request published it or was taken back by it.
     is_by_temporary_request: bool,
 }
@@ -190,9 +189,7 @@ impl Oracle {
             check_difference(step, authority, &difference, self, &mut cases)
                 .map_err(|error| format!("{error}: {difference:?}"))?;
         }
-        if step.before.is_version_5 {
-            self.check_unshielded(step, authority, &mut cases)?;
-        }
+        self.check_unshielded(step, authority, &mut cases)?;
         check_schemas(step, authority, &mut cases)?;
         check_stored_secrets(step, &mut cases)?;
         if let Authority::Request(request) = authority {
@@ -203,9 +200,7 @@ impl Oracle {
         }
         self.record_result(step);
         self.record_writes(step);
-        if step.before.is_version_5 {
-            self.record_standing(step)?;
-        }
+        self.record_standing(step)?;
         self.check_expiry(step)
     }
 
@@ -322,7 +317,7 @@ fn comparable_namespaces<'a>(step: &'a Step<'_>) -> impl Iterator<Item = Path> +
 }
 
 fn differences(step: &Step<'_>) -> Vec<Difference> {
-    let is_deleted = |path: &Path| step.before.is_version_4 && step.before.exists(path) && !step.after.exists(path);
+    let is_deleted = |path: &Path| step.before.exists(path) && !step.after.exists(path);
     let all = comparable_namespaces(step)
         .chain(PATHS.into_iter().filter(is_deleted))
         .flat_map(|view| {
@@ -421,8 +416,7 @@ fn check_difference(
                 check_approvals(step.before, request, policy.min_approvers)?;
             }
             let longest = if is_bound { policy.max_undo_window } else { Seconds::MAX };
-            let needed = if needs_review { policy.min_approvers } else { 0 };
-            check_undo(step, request, difference, longest, needed, oracle)?;
+            check_undo(step, request, difference, longest, oracle)?;
         }
     }
     Ok(())
@@ -518,7 +512,6 @@ fn check_undo(
     request: &TrackedRequest,
     difference: &Difference,
     longest_window: Seconds,
-    needed_approvals: usize,
     oracle: &Oracle,
 ) -> CheckResult {
     let (RequestContent::Values(submission, values), Some(published)) = (&request.subject, &request.published) else {
@@ -538,35 +531,11 @@ fn check_undo(
         created_at(earlier) == created_at(step.before),
         "the namespace was deleted since"
     );
-    if step.before.is_version_5 {
-        return oracle.check_ending(step, namespace, published, difference);
-    }
-    let version = |state: &State| state.entry(namespace, difference.key).version;
-    ensure!(
-        version(&published.after) == version(step.before),
-        "the key has changed since"
-    );
-    if difference.comes_from_below(namespace) {
-        return Ok(());
-    }
-    let own = earlier.entry(namespace, difference.key).value;
-    // An ancestor's value may change while a temporary one hides it. It then needs the view's approvals itself.
-    let was_hidden = own.is_none() && !difference.comes_from(namespace) && (is_temporary || permanent.is_some());
-    let is_new_value_approved = difference.after.is_none_or(|revealed| {
-        let version = step.before.entry(revealed.origin, difference.key).version;
-        let write = oracle.writes.get(&(revealed.origin, difference.key, version));
-        write.map_or(0, |write| write.approvals) >= needed_approvals
-    });
-    if was_hidden && is_new_value_approved {
-        return Ok(());
-    }
-    let replaced = own.or_else(|| earlier.inherited_value(namespace, difference.key));
-    ensure!(replaced == difference.new_value(), "the request replaced {replaced:?}");
-    Ok(())
+    oracle.check_ending(step, namespace, published, difference)
 }
 
 /// Checks that a revert or restore is published only on top of the state that it was computed from. Temporary
-/// changes may have come between and, from cluster version 5, undone ones.
+/// and undone changes may have come between.
 fn check_basis(step: &Step<'_>, request: &TrackedRequest, oracle: &Oracle) -> CheckResult {
     let RequestContent::Values(submission, _) = &request.subject else {
         return Ok(());
@@ -583,12 +552,8 @@ fn check_basis(step: &Step<'_>, request: &TrackedRequest, oracle: &Oracle) -> Ch
                     let write = oracle.writes.get(&(request.namespace, *key, number));
                     write.is_some_and(|it| it.is_by_temporary_request)
                 };
-                let is_current = if step.before.is_version_5 {
-                    let permanent = oracle.permanent_entry(request.namespace, key).version;
-                    permanent == *version || (permanent < *version && is_temporary(*version))
-                } else {
-                    (*version + 1..=last).all(is_temporary)
-                };
+                let permanent = oracle.permanent_entry(request.namespace, key).version;
+                let is_current = permanent == *version || (permanent < *version && is_temporary(*version));
                 ensure!(
                     last >= *version && is_current,
                     "a revert of version {version} of {key} replaced {last}"
@@ -600,8 +565,7 @@ fn check_basis(step: &Step<'_>, request: &TrackedRequest, oracle: &Oracle) -> Ch
                 let own = step.after.entry(request.namespace, key).value;
                 // A key that has the value beneath a temporary change is left alone.
                 let version = |state: &State| state.entry(request.namespace, key).version;
-                let is_beneath = step.before.is_version_5
-                    && version(step.before) == version(step.after)
+                let is_beneath = version(step.before) == version(step.after)
                     && oracle.permanent_entry(request.namespace, key).value == *value;
                 ensure!(
                     own == *value || is_beneath,

@@ -15,6 +15,7 @@ use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_node::secrets::{KeyPath, Secrets};
 use confman_node::validate::{ValidationError, Validator};
+use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use confman_store::types::{CommittedLeaderId, Entry as LogEntry, LogId};
 use confman_store::{ApplyEvent, EncodedProposal, Store};
 use openraft::EntryPayload;
@@ -39,8 +40,8 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// Creates a cluster at cluster `version`, either directly or by upgrade.
-    pub(super) fn start(workflow: &Value, version: u16, is_upgraded: bool) -> Self {
+    /// Creates a cluster at the newest version, either directly or by upgrade.
+    pub(super) fn start(workflow: &Value, is_upgraded: bool) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(&directory.path().join("data"), &confman_store::Options::default());
         let store = store.expect("the store opens");
@@ -73,11 +74,11 @@ impl Replica {
             "identity": Identity::default().with_defaults(),
         });
         if !is_upgraded {
-            initialise["initialVersion"] = json!(version);
+            initialise["initialVersion"] = json!(SUPPORTED_CLUSTER_VERSION);
         }
         for command in [
             json!({"initialiseCluster": initialise}),
-            json!({"raiseClusterVersion": {"to": version}}),
+            json!({"raiseClusterVersion": {"to": SUPPORTED_CLUSTER_VERSION}}),
         ] {
             let applied = replica.apply(serde_json::from_value(command).expect("a command"), 0);
             applied.result.expect("the cluster starts");
@@ -122,8 +123,6 @@ impl Replica {
     pub(super) fn state(&self) -> State {
         let mut state = State {
             protects_by_default: !self.is_upgraded,
-            is_version_4: self.store.reader.cluster_version() >= 4,
-            is_version_5: self.store.reader.cluster_version() >= 5,
             ..State::default()
         };
         for path in PATHS {

@@ -119,14 +119,14 @@ async fn read_event_hashes(cluster: &Cluster, node: u8) -> Vec<Value> {
 async fn assert_exports_verify(cluster: &Cluster, markers: &[String]) {
     assert_audit_chain_valid(cluster).await;
     let verifier = workspace_binary("audit-verifier").expect("the independent verifier");
-    for (query, note) in [("", "hidden events"), ("?erased=true", "have an erased comment")] {
+    for query in ["", "?erased=true"] {
         let export = cluster.api(0).get(&format!("/audit{query}"));
         let export = export.header("accept", "application/jsonl").await;
         export.assert_status(200);
         for marker in markers {
             export.assert_omits(marker);
         }
-        assert_verify(&["-"], &export.text, 0, note);
+        assert_verify(&["-"], &export.text, 0, "have an erased comment");
         let file = cluster.path("export.jsonl");
         std::fs::write(&file, &export.text).expect("the export can be written");
         assert_succeeded(&Command::new(&verifier).arg(file).output().expect("it runs"));

@@ -155,7 +155,7 @@ async fn bad_bodies_and_other_roles_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pages_with_erasures_have_only_kinds_that_released_clients_know() {
+async fn pages_mark_erasures_and_omit_their_record() {
     let (cluster, tokens) = start(Settings::nodes(1)).await;
     let admins = Admins::new(&cluster, &tokens, 0);
     admins.govern("/app", json!({})).await;
@@ -166,27 +166,24 @@ async fn pages_with_erasures_have_only_kinds_that_released_clients_know() {
     let erasure = admins.erase("/app", targets).await;
     admins.wait_finished().await;
 
-    for agent in ["confman-client/0.2.0", "confman-client/0.3.0"] {
-        let read = async |path: &str| {
-            let response = admins.ada.get(path).header("user-agent", agent).await;
-            response.assert_status(200);
-            response.assert_omits("hunter2");
-            response.text
-        };
-        // Released clients parse `governance` as a closed enum, and ignore the members that they do not know.
-        let view: PublishRequestView = serde_json::from_str(&read(&request_path(&erasure)).await).expect("a request");
-        assert!(view.governance.is_none() && view.erasure.is_some(), "{view:?}");
-        let view: PublishRequestView = serde_json::from_str(&read(&request_path(&first)).await).expect("a request");
-        assert!(view.sensitive && view.value.is_none(), "{view:?}");
-        let requests = read("/publish-requests?namespace=/app").await;
-        assert!(!requests.contains(r#""governance""#), "{requests}");
-        let requests: Page<PublishRequestItem> = serde_json::from_str(&requests).expect("requests");
-        assert_eq!(json!(requests.items[0].operation), "Govern");
-        let history = read("/history/app/pw?values=true").await;
-        let history: Page<VersionView> = serde_json::from_str(&history).expect("versions");
-        assert!(history.items[1].erased && history.items[1].sensitive);
-        // An event rejects unknown members, so an erasure must not add any.
-        let events: Page<AuditEvent> = serde_json::from_str(&read("/audit/app").await).expect("events");
-        assert!(events.items.iter().any(|event| event.erased_in().is_some()));
-    }
+    let read = async |path: &str| {
+        let response = admins.ada.get(path).await;
+        response.assert_status(200);
+        response.assert_omits("hunter2");
+        response.text
+    };
+    let view: PublishRequestView = serde_json::from_str(&read(&request_path(&erasure)).await).expect("a request");
+    assert!(view.governance.is_none() && view.erasure.is_some(), "{view:?}");
+    let view: PublishRequestView = serde_json::from_str(&read(&request_path(&first)).await).expect("a request");
+    assert!(view.sensitive && view.value.is_none(), "{view:?}");
+    let requests = read("/publish-requests?namespace=/app").await;
+    assert!(!requests.contains(r#""governance""#), "{requests}");
+    let requests: Page<PublishRequestItem> = serde_json::from_str(&requests).expect("requests");
+    assert_eq!(json!(requests.items[0].operation), "Govern");
+    let history = read("/history/app/pw?values=true").await;
+    let history: Page<VersionView> = serde_json::from_str(&history).expect("versions");
+    assert!(history.items[1].erased && history.items[1].sensitive);
+    // An event rejects unknown members, so an erasure must not add any.
+    let events: Page<AuditEvent> = serde_json::from_str(&read("/audit/app").await).expect("events");
+    assert!(events.items.iter().any(|event| event.erased_in().is_some()));
 }

@@ -11,8 +11,7 @@ use super::command::{Action, Cases, Command, Edit, FILE, FORBIDDEN, GUARDED, KEY
 use super::generator::Generator;
 use super::world::{Change, Listed, World, approvals};
 use crate::delivery::unsettled::site::{
-    Answer, LEVELS, PARENT, PROD, REGION, Values, assert_warns, decides_whole_rollouts, diff_replaces, items,
-    named_command,
+    Answer, LEVELS, PARENT, PROD, REGION, Values, assert_warns, diff_replaces, items, named_command,
 };
 use crate::inheritance::tree::field_values;
 
@@ -131,9 +130,8 @@ impl Oracle<'_> {
             step,
         } = command
         {
-            // An old node retries all failed changes of a rollout together.
             self.failures
-                .retain(|failure| failure.level < *level || (failure.step != *step && !decides_whole_rollouts()));
+                .retain(|failure| failure.level < *level || failure.step != *step);
         }
         if matches!(command, Command::Undo(_)) && self.listed.iter().any(|listed| listed.has_failed) {
             self.cases.add("a change ends while another has failed");

@@ -17,7 +17,7 @@ impl Generator {
         let min_approvers = floor.map_or(1, |floor| floor.min_approvers);
         let approvers = if is_reviewed { self.pick(&[1, 2, 2, 3]) } else { 1 };
         let mut workflow = json!({"requireApproval": is_reviewed, "minApprovers": min_approvers.max(approvers)});
-        if self.state.is_version_4 && self.chance(20) {
+        if self.chance(20) {
             workflow = json!({});
         }
         for (percent, field, values) in [

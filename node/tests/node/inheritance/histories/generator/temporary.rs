@@ -6,9 +6,6 @@ use super::{Generator, MINUTE};
 impl Generator {
     /// Adds random options. Urgency is likeliest during a freeze, and from an admin, who may then pass it.
     pub(super) fn with_options(&mut self, mut submission: Submission) -> Submission {
-        if !self.state.is_version_4 {
-            return submission;
-        }
         let is_frozen = self.state.is_frozen(submission.namespace, self.now);
         submission.options.is_urgent = self.chance(if is_frozen { 70 } else { 10 });
         if submission.options.is_urgent && self.chance(70) {

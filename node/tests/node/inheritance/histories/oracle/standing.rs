@@ -1,5 +1,5 @@
-//! The laws from cluster version 5. Each key has a list of standing changes, and the value of the last. A change that ends
-//! leaves the list, wherever it is.
+//! The laws of unsettled changes. Each key has a list of standing changes, and the value of the last. A change that
+//! ends leaves the list, wherever it is.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;

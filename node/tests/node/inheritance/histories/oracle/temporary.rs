@@ -1,7 +1,6 @@
 //! Follows activations and temporary values, and checks that each ends, is replaced, or has a recorded failure.
 
 use std::collections::BTreeSet;
-use std::rc::Rc;
 
 use confman_core::outcome::Outcome;
 
@@ -10,7 +9,7 @@ use super::super::model::{KEYS, PATHS};
 use super::{CheckResult, Oracle, RequestContent, Step, Write, request_id};
 
 impl Oracle {
-    /// Returns the requests that have a temporary value in effect or, from cluster version 5, beneath a later change.
+    /// Returns the requests that have a temporary value in effect or beneath a later change.
     pub(in super::super) fn temporary_requests(&self) -> Vec<String> {
         let mut ids: BTreeSet<_> = self.temporary.values().map(|(id, _)| id).collect();
         let standing = self.standing.values().flatten().filter(|change| change.is_temporary());
@@ -57,29 +56,17 @@ impl Oracle {
         Ok(())
     }
 
-    /// Records how each new version was approved and, before cluster version 5, which values are temporary now.
+    /// Records how each new version came about.
     pub(super) fn record_writes(&mut self, step: &Step<'_>) {
         let id = request_id(step.outcome).unwrap_or_default();
         let request = self.requests.get(&id);
         let write = Write {
-            approvals: request.map_or(0, |it| it.approvers.len()),
             is_by_temporary_request: request.is_some_and(|it| it.expires_at().is_some()),
         };
-        let published = request.and_then(|it| it.published.as_ref());
-        let is_publication = published.is_some_and(|it| Rc::ptr_eq(&it.after, step.after));
         for (path, key) in PATHS.into_iter().flat_map(|path| KEYS.map(|key| (path, key))) {
             let version = step.after.entry(path, key).version;
-            if version == step.before.entry(path, key).version {
-                continue;
-            }
-            self.writes.insert((path, key, version), write);
-            if step.before.is_version_5 {
-                continue;
-            }
-            let replaced = self.temporary.remove(&(path, key));
-            if is_publication && write.is_by_temporary_request {
-                let permanent = replaced.map_or_else(|| Rc::clone(step.before), |(_, state)| state);
-                self.temporary.insert((path, key), (id.clone(), permanent));
+            if version != step.before.entry(path, key).version {
+                self.writes.insert((path, key, version), write);
             }
         }
     }

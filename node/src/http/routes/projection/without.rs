@@ -1,6 +1,6 @@
 //! Leaves failed or deferred changes out of a projection, so that later changes do not carry them to pods.
 //!
-//! Only the rollouts from before cluster version 5 ask for this, until the ledger adopts them.
+//! The operator of 0.9 asks for this in a rollout that the ledger has not adopted yet.
 
 use std::collections::BTreeSet;
 
