@@ -17,6 +17,7 @@ pub mod cli;
 mod config_map;
 mod controllers;
 pub mod error;
+mod floor;
 pub mod names;
 pub mod node_client;
 mod reason;

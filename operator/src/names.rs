@@ -166,12 +166,6 @@ impl ClusterNames {
     }
 }
 
-/// Returns `status.clusterVersion`, or 1 if that is not set yet.
-pub(crate) fn cluster_version(cluster: &ConfmanCluster) -> u16 {
-    let version = cluster.status.as_ref().and_then(|status| status.cluster_version);
-    version.and_then(|version| u16::try_from(version).ok()).unwrap_or(1)
-}
-
 /// Returns true if `name` has the length and characters of a Kubernetes object name, so that it cannot escape its
 /// segment of a request path.
 pub(crate) fn is_valid_object_name(name: &str) -> bool {

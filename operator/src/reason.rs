@@ -17,13 +17,13 @@ pub(crate) enum Reason {
     NotAsInstalled, NothingLeft, NothingLost, NothingToAdopt, OtherCluster, Paused, Pending, PresetRequired,
     PruningFailed, Quorum, QuorumLost, Recovering, Restoring, RollingUpdate, Scaling, SecretsOfAnotherCluster, Serving,
     StampKeysMissing, Taken, TooFewAdmins, TooOld, VolumeLost, VolumesCannotGrow, VolumesGrow, VolumesRenewed, HasOwner,
-    ObjectDeleted, QuorumInOneZone, QuorumOnOneHost, Spread, StampKeysNotTrusted,
+    ObjectDeleted, QuorumInOneZone, QuorumOnOneHost, Spread, StampKeysNotTrusted, ColdStart,
     // Reasons of a `ConfigNamespace`, including its projections and webhooks.
-    AncestorNotDeclared, ContentLost, Declared, DelegationRemoved, DeliveryFails, FreezeScheduled, GovernancePending,
+    AncestorNotDeclared, Declared, DelegationRemoved, DeliveryFails, FreezeScheduled, GovernancePending,
     NodeRefused, NotRenderable, Projected, Projecting, RestartDenied, SchemaChanged, SchemaMissing, SecretInvalid,
     SecretMissing, SecretNotLabelled, SecretNotReadable, SecretOfAnother, SecretsReady, TooLarge, ValuesBreakSchema,
     ValuesHold, ValuesTooOld, WriteDenied, AdoptionPending, EditIgnored, AwaitingValues, Held,
-    DeployRefused, DeployUndone, Deploying, ProtectedDescendant,
+    DeployRefused, DeployUndone, Deploying, ProtectedDescendant, HandoverBlocked,
     // Reasons of a `PublishRequest`.
     AlreadyApplied, ExpiryFailed, OfAnotherCluster, Standby, StandbyInvalid, Submitted, Unreadable, ValueChangedSince,
     UnknownState, WaitingForPublisher,

@@ -1,7 +1,6 @@
 //! Admission for `ConfigNamespace`: stamps the author of a governance change, and the reviews of a change that loosens
 //! governance.
 
-use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_crds::ConfigNamespace;
 
 use super::governance::{self, ClusterSource, GovernanceWrite, ReviewUpdate};
@@ -16,7 +15,7 @@ use confman_translate as translate;
 /// default, as before cluster version 4. The operator reads the spec in the way that matches the stamp, so the choice
 /// of digest decides what the omitted field means.
 ///
-/// `with_defaults` is used if the cluster is that old, or if the stored stamp has it and no governance changes.
+/// `with_defaults` is used if the stored stamp has it and no governance changes.
 pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: ConfigNamespace = parse(require_object(request.object)?)?;
     let old: Option<ConfigNamespace> = request.old_object.and_then(|raw| serde_json::from_str(raw.get()).ok());
@@ -44,12 +43,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
         translate::governance_digest(&old.spec) == Ok(digest)
             && governance::stamped_digest(&old.metadata) == Some(with_defaults)
     });
-    let is_old_cluster = cluster.has_version && cluster.version < COMPOSABLE_SETTINGS_VERSION;
-    let digest = if keeps_defaults || is_old_cluster {
-        with_defaults
-    } else {
-        digest
-    };
+    let digest = if keeps_defaults { with_defaults } else { digest };
 
     // `stored` and `old` both come from the object before this update. `stored` is set on every update, so that a new
     // stamp can take the previous edit into account. `old` offers its stamp for reuse, and is `None` if the rollout
@@ -70,8 +64,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     governance::stamp_governance(admission, request, write).await
 }
 
-/// Denies an update that would give a `ConfigMap` other keys without a review. Clients of earlier releases drop `folder`
-/// and `files` when they write the projections back.
+/// Denies an update that would give a `ConfigMap` other keys without a review.
 fn check_selections_kept(old: &ConfigNamespace, new: &ConfigNamespace) -> Result<(), Denial> {
     for (index, projection) in new.spec.projections.iter().enumerate() {
         let mut stored = old.spec.projections.iter();
@@ -79,8 +72,8 @@ fn check_selections_kept(old: &ConfigNamespace, new: &ConfigNamespace) -> Result
             && (stored.folder != projection.folder || (projection.files.is_empty() && !stored.files.is_empty()))
         {
             return Err(Denial::invalid(format!(
-                "spec.projections[{index}]: folder cannot change, and files cannot be left out. Upgrade a client that \
-                 drops them, or remove the projection and add it again"
+                "spec.projections[{index}]: folder cannot change, and files cannot be left out. Remove the \
+                 projection and add it again"
             )));
         }
     }

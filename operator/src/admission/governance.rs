@@ -9,7 +9,6 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use confman_api::canonical_json::canonical_json;
-use confman_api::cluster_version::UNREVIEWED_AUTHORS_VERSION;
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::internal::Decision;
@@ -89,10 +88,6 @@ where
     Ok(patch_stamp_annotation(write.new, &stamp_to_annotation(&stamp)))
 }
 
-const fn names_carried_edits(cluster: &TargetCluster) -> bool {
-    cluster.is_review_off && cluster.version >= UNREVIEWED_AUTHORS_VERSION
-}
-
 /// While review is off, returns the digest of the stored stamp if `write` carries along an edit by someone else that is not
 /// in force. The new stamp names that one, and the nodes accept it only if they know who wrote what. Renewing the stamp
 /// takes the whole spec over instead.
@@ -101,7 +96,7 @@ fn find_carried_edit<K: Resource>(
     active_stamp: Option<Digest>,
     username: &str,
 ) -> Option<Digest> {
-    let applies = names_carried_edits(&write.cluster) && get_stamp_annotation(write.new) != Some(RESTAMP_VALUE);
+    let applies = write.cluster.is_review_off && get_stamp_annotation(write.new) != Some(RESTAMP_VALUE);
     let (object, _) = write.stored.filter(|_| applies)?;
     let stored = translate::mac::parse_governance_stamp(object.meta().annotations.as_ref()?)?;
     // The user's own last edit may itself carry one.
@@ -160,7 +155,7 @@ fn is_stamp_reusable<K>(text: &str, write: &GovernanceWrite<'_, K>, active_stamp
     let follows =
         active_stamp == Some(translate::mac::signed_digest(&signed)) || active_stamp == signed.statement.previous;
     let covers_fields = signed.statement.governance_digest == write.digest;
-    signed.statement.cluster_id == write.cluster.id && covers_fields && (follows || names_carried_edits(&write.cluster))
+    signed.statement.cluster_id == write.cluster.id && covers_fields && (follows || write.cluster.is_review_off)
 }
 
 /// The governance digest in the object's stamp, if it has one.

@@ -12,7 +12,7 @@ use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::de::DeserializeOwned;
 
 use super::review::{AdmissionRequest, Denial, UserInfo};
-use crate::names::{cluster_id, cluster_version, is_valid_object_name};
+use crate::names::{cluster_id, is_valid_object_name};
 use crate::runtime::conditions;
 
 /// The cluster that a stamp is issued for.
@@ -23,10 +23,6 @@ pub(crate) struct TargetCluster {
     pub namespaced_name: (String, String),
     /// Glob patterns of the groups to include in stamps. If empty, all groups but `system:*` are included.
     pub group_patterns: Vec<String>,
-    /// The cluster version; 1 until the status reports one.
-    pub version: u16,
-    /// Whether the status reports a version. A cluster that is still being created will most likely have the latest.
-    pub has_version: bool,
     /// Whether the status reports that the cluster has an owner.
     pub is_review_off: bool,
 }
@@ -38,8 +34,6 @@ impl TargetCluster {
             id: id.map_err(|error| Denial::internal(format!("status.clusterId: {error}")))?,
             namespaced_name: (cluster.namespace().unwrap_or_default(), cluster.name_any()),
             group_patterns: Self::group_patterns(cluster),
-            version: cluster_version(cluster),
-            has_version: status.is_some_and(|it| it.cluster_version.is_some()),
             is_review_off: status.is_some_and(|it| conditions::is_true(&it.conditions, REVIEW_OFF)),
         })
     }
@@ -59,8 +53,6 @@ impl AdmissionRequest<'_> {
                 id: ClusterId::parse("dry-run").map_err(|error| Denial::internal(error.to_string()))?,
                 namespaced_name: Default::default(),
                 group_patterns: Vec::new(),
-                version: u16::MAX,
-                has_version: false,
                 is_review_off: false,
             }),
             found => found,

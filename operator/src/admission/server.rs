@@ -81,7 +81,7 @@ async fn serve_and_drain(
 ) {
     let router = Router::new()
         .route("/review", post(handle_review))
-        // Replicas of earlier releases deny an unknown resource at `/review`. For a new path they fail, which is ignored.
+        // During an upgrade, a replica denies an unknown resource at `/review`. For a new path it fails, which is ignored.
         .route("/workloads", post(handle_review))
         .route("/deploys", post(handle_review))
         .route("/deletions", post(handle_review))

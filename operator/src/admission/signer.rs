@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
+use confman_api::cluster_version::MIN_SERVING_VERSION;
 use confman_api::ids::{ClusterId, Timestamp};
 use confman_api::internal::glob_matches;
 use confman_api::principal::Principal;
@@ -215,7 +216,7 @@ pub(super) fn to_stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Resul
         }
     };
     let groups: BTreeSet<_> = user.groups.iter().filter(is_relevant).cloned().collect();
-    let max_groups = StampedUser::max_groups(cluster.version);
+    let max_groups = StampedUser::max_groups(MIN_SERVING_VERSION);
     if groups.len() > max_groups {
         let (count, (namespace, name)) = (groups.len(), &cluster.namespaced_name);
         return Err(Denial::forbidden(format!(
@@ -253,7 +254,7 @@ mod tests {
 
     #[test]
     fn stamp_includes_only_groups_matching_cluster_patterns() {
-        let mut groups: Vec<_> = (0..70).map(|number| format!("everyone-{number}")).collect();
+        let mut groups: Vec<_> = (0..200).map(|number| format!("everyone-{number}")).collect();
         groups.extend(["team-a", "arn:x/team-b", "system:authenticated"].map(str::to_owned));
         let stamped = |groups: &[String], patterns: &[&str]| {
             let user = UserInfo {
@@ -265,15 +266,13 @@ mod tests {
                 id: ClusterId::parse("cluster-1").expect("an id"),
                 namespaced_name: ("config".to_owned(), "demo".to_owned()),
                 group_patterns: patterns.iter().map(|pattern| (*pattern).to_owned()).collect(),
-                version: 1,
-                has_version: true,
                 is_review_off: false,
             };
             to_stamped_user(&user, &cluster).map(|user| user.groups)
         };
-        let denied = stamped(&groups, &[]).expect_err("72 are too many");
+        let denied = stamped(&groups, &[]).expect_err("202 are too many");
         for part in [
-            "72 groups",
+            "202 groups",
             "spec.identity.groups: kubectl -n config edit confmancluster demo",
         ] {
             assert!(denied.message().contains(part), "{denied:?}");
@@ -282,7 +281,7 @@ mod tests {
             stamped(&groups, &["group:team-*", "group:*/team-*"]),
             Ok(vec!["arn:x/team-b".to_owned(), "team-a".to_owned()])
         );
-        assert_eq!(stamped(&groups[70..], &[]).map(|groups| groups.len()), Ok(2));
+        assert_eq!(stamped(&groups[200..], &[]).map(|groups| groups.len()), Ok(2));
         assert_eq!(stamped(&["x".repeat(300)], &[]), Ok(vec![]), "too long for a role");
     }
 

@@ -17,6 +17,7 @@ use tokio::net::TcpStream;
 
 use super::args::CheckArgs;
 use crate::error::with_causes;
+use crate::floor;
 use crate::reason::Reason;
 use crate::runtime::conditions::{self, STAMP_KEY_EXPIRES};
 use crate::runtime::lease;
@@ -102,7 +103,7 @@ fn why_changes_are_refused(cluster: &ConfmanCluster) -> Option<String> {
     let all = cluster.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let find = |type_, status| conditions::find(all, type_, status);
     let with_reason = |type_, reason: Reason| find(type_, "True").filter(|found| found.reason == reason);
-    let obstacle = if conditions::is_true(all, "Available") {
+    let obstacle = if conditions::is_true(all, "Available") && !floor::is_reported_below(cluster) {
         find("AdmissionEnforced", "False")
             .or_else(|| with_reason("Stalled", Reason::StampKeysNotTrusted))
             .or_else(|| with_reason(STAMP_KEY_EXPIRES, Reason::Expired))?

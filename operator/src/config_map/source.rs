@@ -3,19 +3,17 @@
 use std::collections::BTreeSet;
 
 use confman_api::client::{ClientError, OperatorClient};
-use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::problem::ProblemType;
-use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery, StoreHistory};
+use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery};
 use confman_api::rollout::RolloutView;
 use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate as translate;
 use kube::ResourceExt as _;
 
 use crate::error::Error;
-use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
-use crate::runtime::context::Context;
 
 /// Fetches the config namespace at `path`, the path of `object`. Another object may have claimed it.
 pub(crate) async fn fetch_namespace(
@@ -35,26 +33,9 @@ pub(crate) async fn fetch_files(
     object: &ConfigNamespace,
     projection: &Spec,
     client: &OperatorClient,
-    context: &Context,
-) -> Result<Result<Projection, Cause>, Error> {
-    fetch_files_without(object, projection, &[], client, context).await
-}
-
-/// Like `fetch_files`, leaving out the changes at the log `indexes`.
-pub(crate) async fn fetch_files_without(
-    object: &ConfigNamespace,
-    projection: &Spec,
-    indexes: &[u64],
-    client: &OperatorClient,
-    context: &Context,
 ) -> Result<Result<Projection, Cause>, Error> {
     let query = build_query(object, projection)?;
-    to_files(
-        object,
-        projection,
-        context,
-        client.get_projection_without(&query, indexes).await,
-    )
+    to_files(object, projection, client.get_projection(&query).await)
 }
 
 /// Like `fetch_files`, for a stage that gets the last good values and the `changes` at these log indexes. Fails with
@@ -65,17 +46,11 @@ pub(crate) async fn fetch_stage_files(
     rollout: &RolloutView,
     changes: &BTreeSet<u64>,
     client: &OperatorClient,
-    context: &Context,
 ) -> Result<Result<Projection, Cause>, Error> {
     let query = build_query(object, projection)?;
     let changes = with_applied_deploys(changes, rollout, &projection.config_map_name);
     let response = client.get_stage_projection(&query, rollout.revision, &changes).await;
-    to_files(
-        object,
-        projection,
-        context,
-        response.transpose().ok_or(Error::RolloutMoved)?,
-    )
+    to_files(object, projection, response.transpose().ok_or(Error::RolloutMoved)?)
 }
 
 /// Adds to `changes` the deploys that `config_map` has got without a canary. No stage or failure takes them from it.
@@ -86,24 +61,6 @@ fn with_applied_deploys(changes: &BTreeSet<u64>, rollout: &RolloutView, config_m
         .map(|change| change.index)
         .chain(changes.iter().copied())
         .collect()
-}
-
-/// Derives the store's history from its `ConfmanCluster`, because nodes before 0.7.0 do not report it.
-pub(crate) fn assume_history(object: &ConfigNamespace, context: &Context) -> Result<StoreHistory, Error> {
-    let names = ClusterNames::referred_to_by(object);
-    let cluster = context
-        .stores
-        .clusters
-        .find(|cluster| ClusterNames::for_cluster(cluster) == names);
-    let history = cluster.and_then(|cluster| {
-        Some(StoreHistory {
-            cluster_id: cluster.status.as_ref()?.cluster_id.clone()?,
-            since: Timestamp::from_millis(cluster.creation_timestamp()?.0.as_millisecond()),
-            first_index: 0,
-            last_index: u64::MAX,
-        })
-    });
-    history.ok_or(Error::Incomplete("cluster ID"))
 }
 
 fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<ProjectionQuery, Error> {
@@ -140,14 +97,10 @@ fn is_left_to_sibling(object: &ConfigNamespace, projection: &Spec, key: &ConfigK
 fn to_files(
     object: &ConfigNamespace,
     projection: &Spec,
-    context: &Context,
     response: Result<Projection, ClientError>,
 ) -> Result<Result<Projection, Cause>, Error> {
     match response {
         Ok(mut files) => {
-            if files.store.is_none() {
-                files.store = Some(assume_history(object, context)?);
-            }
             if let Some(name) = &projection.file_name
                 && translate::projection::projection_format(projection) != ProjectionFormat::Keys
             {

@@ -48,7 +48,7 @@ pub(crate) async fn refresh_projections(object: &ConfigNamespace, context: &Cont
         Arc::make_mut(&mut owner).spec.deletion_policy = active.deletion_policy;
     }
     for projection in &active.projections {
-        let fetched = source::fetch_files(&owner, projection, &connected.client, context).await?;
+        let fetched = source::fetch_files(&owner, projection, &connected.client).await?;
         // The files may hold a value that was published after a rollout was added. The object is cached before its
         // rollout is declared, so checking after the fetch leaves no gap.
         if !active_projections(object, context).is_some_and(|(latest, _)| Arc::ptr_eq(&latest, &active)) {

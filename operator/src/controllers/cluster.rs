@@ -1,7 +1,7 @@
 //! The `ConfmanCluster` controller: deploys the nodes and manages their lifecycle. Each reconcile has five steps:
 //!
 //! 1. `observe` reads the Secrets, the `StatefulSet`, the pods, the claims and each node's status.
-//! 2. `plan` decides, without I/O, on certificates, bootstrap, scaling, rolling updates and recovery.
+//! 2. `plan` decides, without I/O, on certificates, bootstrap, scaling, rolling updates, cold starts and recovery.
 //! 3. `execute` performs the planned steps.
 //! 4. `backup` and `governance` relay on-demand backups and cluster-wide governance to the nodes.
 //! 5. `status` writes the conditions and the membership.

@@ -210,7 +210,7 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
 
     // On an error, fall through to a full reconcile, which reports it.
     let id = RequestId::parse(uid).ok()?;
-    let found = Box::pin(observe::look_up(summary, &id, None, context)).await.ok()?;
+    let found = Box::pin(observe::look_up(summary, &id, context)).await.ok()?;
     let RequestLookup::Found(view) = found.view else {
         return None;
     };

@@ -4,14 +4,15 @@
 use std::sync::Arc;
 
 use confman_api::client::OperatorClient;
-use confman_api::cluster_version::Feature;
+use confman_api::cluster_version::MIN_SERVING_VERSION;
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::runtime::reflector::ObjectRef;
 
 use super::context::Context;
 use crate::error::{Error, NodeClientError, is_outage, with_causes};
-use crate::names::{ClusterNames, cluster_version, has_recorded_id};
+use crate::floor;
+use crate::names::{ClusterNames, has_recorded_id};
 use crate::reason::{Cause, Reason};
 
 /// A client for the nodes of a bootstrapped cluster.
@@ -22,7 +23,7 @@ pub(crate) struct ClusterClient {
 }
 
 /// Returns a client for the cluster identified by `names`. The inner error says why there is none yet, such as that
-/// admission is not enforced or the cluster is not bootstrapped.
+/// admission is not enforced, or the cluster is not bootstrapped or is below the floor.
 pub(crate) async fn to_cluster(context: &Context, names: &ClusterNames) -> Result<Result<ClusterClient, Cause>, Error> {
     let (namespace, name) = (&names.namespace, &names.cluster);
     if let Some(violation) = context.guards.violation() {
@@ -37,6 +38,13 @@ pub(crate) async fn to_cluster(context: &Context, names: &ClusterNames) -> Resul
         let message = format!("ConfmanCluster {name} is not bootstrapped yet");
         return Ok(Err(Reason::ClusterNotReady.with(message)));
     };
+    if floor::is_reported_below(&cluster) {
+        let message = format!(
+            "ConfmanCluster {name} is below cluster version {MIN_SERVING_VERSION}, so no changes are delivered. Its \
+             status says what to do: kubectl -n {namespace} describe confmancluster {name}"
+        );
+        return Ok(Err(Reason::ClusterVersionTooOld.with(message)));
+    }
     Ok(match context.node_clients.get(&cluster).await {
         Ok(client) => Ok(ClusterClient {
             client,
@@ -68,31 +76,8 @@ pub(crate) struct ClusterConnection {
     pub client: OperatorClient,
     pub cluster_id: String,
     pub path: NamespacePath,
-    cluster_version: u16,
     /// Revision of the config namespace, as last reported.
     pub revision: Option<i64>,
-}
-
-impl ClusterConnection {
-    pub(crate) const fn has(&self, feature: Feature) -> bool {
-        self.cluster_version >= feature.version()
-    }
-
-    /// Returns `self` if the cluster is at least at `version`, else a cause that names `feature`.
-    pub(crate) fn require_version(self, version: u16, feature: &str) -> Result<Self, Cause> {
-        check_version(self.cluster_version, version, feature).map(|()| self)
-    }
-}
-
-/// Fails if the cluster's `current` version is below the `version` that `feature` requires.
-pub(crate) fn check_version(current: u16, version: u16, feature: &str) -> Result<(), Cause> {
-    if current >= version {
-        return Ok(());
-    }
-    let message = format!(
-        "{feature} needs cluster version {version}; upgrade the nodes, and wait for status.clusterVersion of the ConfmanCluster"
-    );
-    Err(Reason::ClusterVersionTooOld.with(message))
 }
 
 /// Connects to the cluster of the `ConfigNamespace` `namespace/name`. The inner error says why that is not possible
@@ -119,7 +104,6 @@ pub(crate) async fn to_namespace(
             client: connected.client,
             cluster_id: connected.cluster_id,
             path: NamespacePath::parse(&found.spec.path).map_err(|_| Error::Incomplete("usable path"))?,
-            cluster_version: cluster_version(&connected.cluster),
             revision,
         }),
     })

@@ -32,11 +32,9 @@ const MAX_ATTEMPTS: u32 = 5;
 
 /// Checks the finished requests of `cluster` whenever that is due. Never returns.
 pub(super) async fn keep_checking(cluster: &ConfmanCluster, context: &Context) {
-    let stored = cluster.status.as_ref().and_then(|status| status.archive_check.clone());
     let mut checker = Checker {
         cluster: ClusterNames::for_cluster(cluster),
-        // Older nodes do not say whether an erasure has happened meanwhile.
-        last_check: stored.filter(|check| check.purge_index.is_some()),
+        last_check: cluster.status.as_ref().and_then(|status| status.archive_check.clone()),
     };
     loop {
         if let Err(error) = Box::pin(checker.check_if_due(context)).await {
@@ -74,7 +72,7 @@ impl Checker {
     /// Returns the record of the check that is due now, if one is. None is while the nodes are down.
     async fn find_due_check(&self, connected: &ClusterClient, context: &Context) -> Option<ArchiveCheck> {
         let (nodes, now) = (connected.client.get_status().await.ok()?, Timestamp::now());
-        if !nodes.is_current && nodes.purge_index.is_some() {
+        if !nodes.is_current {
             return None;
         }
         let check = ArchiveCheck {

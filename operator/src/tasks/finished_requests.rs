@@ -9,6 +9,7 @@ use kube::ResourceExt as _;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{archive_check, expiry};
+use crate::floor;
 use crate::names::{ClusterNames, has_recorded_id};
 use crate::runtime::context::SharedContext;
 
@@ -17,7 +18,9 @@ const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Never returns. The tasks end when this is dropped.
 pub(super) async fn run(context: &SharedContext) {
-    let is_live = |cluster: &ConfmanCluster| has_recorded_id(cluster) && cluster.metadata.deletion_timestamp.is_none();
+    let is_live = |cluster: &ConfmanCluster| {
+        has_recorded_id(cluster) && cluster.metadata.deletion_timestamp.is_none() && !floor::is_reported_below(cluster)
+    };
     let mut running = HashMap::new();
     loop {
         let clusters = context.stores.clusters.state_filter(is_live);

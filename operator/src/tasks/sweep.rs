@@ -20,6 +20,7 @@ use super::abandoned_copies::AbandonedCopies;
 use super::{finished_requests, port_forward};
 use crate::controllers::request::archive;
 use crate::error::{Error, with_causes};
+use crate::floor;
 use crate::names::{ClusterNames, has_recorded_id};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::rollout_phase::{ledger_progress, missing_workloads, worst_phase};
@@ -53,7 +54,8 @@ async fn keep_sweeping(context: &SharedContext, stop: &CancellationToken) {
             continue;
         }
         for cluster in context.stores.clusters.state() {
-            if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
+            let is_deleting = cluster.meta().deletion_timestamp.is_some();
+            if !has_recorded_id(&cluster) || is_deleting || floor::is_reported_below(&cluster) {
                 continue;
             }
             sweep_cluster(context, &cluster, &mut copies, &mut grants).await;

@@ -194,7 +194,7 @@ async fn generated_session_name_is_denied_as_owner_only_of_a_new_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stamping_200_groups_requires_cluster_version_2() {
+async fn stamp_carries_200_groups() {
     let world = World::new().await;
     let mut groups: Vec<_> = (0..200)
         .map(|number| format!("8f14e45f-ceea-467f-a0e6-{number:012}"))
@@ -206,11 +206,6 @@ async fn stamping_200_groups_requires_cluster_version_2() {
     let client = kube::Client::try_from(config).expect("a client");
     let api = kube::Api::<ConfmanCluster>::namespaced(client, &world.namespace);
     let change = json!({"spec": {"rootAdmins": ["user:platform", "user:eve"]}});
-    assert_denied(api.merge(NAME, &change).await, "at most 64");
-
-    let raised = json!({"status": {"clusterVersion": 2}});
-    let operator = world.operator_api::<ConfmanCluster>().await;
-    operator.merge_status(NAME, &raised).await.expect("the operator may");
     let changed = api.merge(NAME, &change).await.expect("200 groups fit");
     assert_eq!(governance_stamp(&changed).statement.user.groups.len(), 200);
 }

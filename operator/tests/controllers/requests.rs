@@ -1,5 +1,6 @@
 //! The life cycle of a request, from its object to a value that pods read.
 
+use confman_api::cluster_version::MIN_SERVING_VERSION;
 use confman_api::ids::RequestId;
 use confman_api::internal::{Decision, RequestState};
 use confman_crds::{ConfmanCluster, PublishRequest};
@@ -150,27 +151,26 @@ async fn undo_limit_and_freeze_reach_requests_without_resync() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn request_with_newer_feature_waits_for_cluster_version() {
+async fn objects_wait_while_their_cluster_is_below_the_floor() {
     let mut world = World::serving(1).await;
     // While no node responds, the operator keeps the cluster version that the status has.
     world.stop_operator().await;
     world.nodes.stop(0);
-    let older = json!({"status": {"clusterVersion": 1}});
+    let older = json!({"status": {"clusterVersion": MIN_SERVING_VERSION - 1}});
     let written = world.api::<ConfmanCluster>().merge_status(CLUSTER, &older).await;
     written.expect("it is written");
     world.restart_operator().await;
 
-    let mut undoable = request_for("colour");
-    undoable.undo_window = Some("1h".to_owned());
-    for (name, spec, feature) in [
-        ("undoable", undoable, "undoWindow"),
-        ("long-key", request_for(&"k".repeat(100)), "key name"),
-    ] {
-        world.submit(name, "ada", spec).await;
-        let message = world.wait_reason(name, "ClusterVersionTooOld").await;
-        assert_contains(&message, feature);
-        assert_contains(&message, "needs cluster version 2");
-    }
+    world.submit("waiting", "ada", request_for("colour")).await;
+    let message = world.wait_reason("waiting", "ClusterVersionTooOld").await;
+    assert_contains(&message, "describe confmancluster");
+    world
+        .wait_namespace_reason("payments", "Ready", "ClusterVersionTooOld")
+        .await;
+
+    world.nodes.start(0, &world.cluster_id().await);
+    world.wait_state("waiting", "PendingReview").await;
+    world.wait_namespace("payments", "Ready").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

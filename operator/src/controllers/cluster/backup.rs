@@ -138,8 +138,7 @@ fn is_backup_request_open(requested_after: Timestamp, now: Timestamp) -> bool {
     time_difference < MIN_BACKUP_INTERVAL || (requested_after <= now && time_difference < BACKUP_REQUEST_TTL)
 }
 
-/// Returns `BackupsPruned=False` while old backups cannot be deleted, and otherwise `None`. The condition is never
-/// `True`, because nodes of version 0.1.0 do not report pruning.
+/// Returns `BackupsPruned=False` while old backups cannot be deleted, and otherwise `None`.
 pub(super) fn pruning_condition(statuses: &[Option<NodeStatus>]) -> Option<ConditionSpec> {
     let reported = || statuses.iter().flatten().map(|status| &status.backup);
     let failures = reported().filter_map(|backup| backup.prune_failed.as_ref());

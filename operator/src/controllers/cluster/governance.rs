@@ -4,9 +4,8 @@
 use std::collections::BTreeSet;
 
 use confman_api::client::OperatorClient;
-use confman_api::cluster_version::Feature;
 use confman_api::digest::Digest;
-use confman_api::internal::{ClusterGovernance, ClusterGovernanceStatus, GovernCluster, Rejection};
+use confman_api::internal::{ClusterGovernance, ClusterGovernanceStatus, GovernCluster};
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
 use confman_api::stamp::{GovernanceStatement, Signed};
@@ -44,8 +43,6 @@ enum Plan {
     NoChange,
     /// The named fields differ from the live governance, and there is no new stamp to submit.
     Drifted(String),
-    /// The spec needs a higher cluster version than the nodes have.
-    NeedsNewerVersion(Rejection),
     /// The spec has a new stamp, and is submitted with this command.
     Submit(Box<GovernCluster>),
 }
@@ -67,12 +64,12 @@ pub(super) struct GovernanceResult {
 }
 
 /// Submits the spec's governance if it is newly stamped, and relays reviews. Returns `None` if the cluster has no
-/// quorum or is being deleted, if admission is not enforced, or after an error, which is logged.
+/// quorum, is below the floor or is being deleted, if admission is not enforced, or after an error, which is logged.
 pub(super) async fn reconcile_governance(observed: &Observed, context: &Context) -> Option<GovernanceResult> {
     let is_deleting = observed.cluster.metadata.deletion_timestamp.is_some();
     let is_reachable = observed.is_bootstrapped() && has_quorum(&observed.node_statuses) && !is_deleting;
     // Without the admission policies, a stamp proves nothing about its author.
-    if !is_reachable || context.guards.violation().is_some() {
+    if !is_reachable || observed.is_below_floor() || context.guards.violation().is_some() {
         return None;
     }
     let client = context.node_clients.get(&observed.cluster).await.ok()?;
@@ -127,9 +124,6 @@ async fn relay_spec_and_reviews(
     match plan(cluster, &result.live) {
         Plan::NoChange => {}
         Plan::Drifted(fields) => result.drifted_fields = Some(fields),
-        Plan::NeedsNewerVersion(rejection) => {
-            result.rejection = Some(Reason::NewerClusterVersion.with(rejection.to_string()));
-        }
         Plan::Submit(mut command) => {
             let cache_key = Digest::of_canonical(&json!([command, result.live]));
             let cached = cache.for_object(&uid).get(cache_key).cloned();
@@ -191,10 +185,6 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
     let Ok(governance) = translate::cluster_governance(&cluster.spec) else {
         return Plan::NoChange;
     };
-    let (needed, version) = (governance.identity.min_cluster_version(), live.cluster_version);
-    if needed > version {
-        return Plan::NeedsNewerVersion(Rejection::NewerClusterVersion { needed, version });
-    }
     if differing_fields(&governance, &live.governance).is_empty() && live.pending.is_none() {
         return Plan::NoChange;
     }
@@ -202,7 +192,7 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
         Some(stamp) => Plan::Submit(Box::new(GovernCluster {
             governance,
             stamp,
-            is_immediate: version >= Feature::ProvenAdmins.version() && identity::wants_review_at_once(cluster),
+            is_immediate: identity::wants_review_at_once(cluster),
         })),
         None => Plan::Drifted(differing_fields(&governance, &live.governance)),
     }
@@ -399,7 +389,7 @@ mod tests {
                 governance: governance_with_admins(&["ann"]),
                 governance_stamp: active_stamp,
                 pending: None,
-                cluster_version: 2,
+                cluster_version: confman_api::cluster_version::MIN_SERVING_VERSION,
             },
             refused_reviews: Vec::new(),
             approvers: BTreeSet::new(),

@@ -9,19 +9,14 @@ use crate::reason::Reason;
 use crate::runtime::conditions::ConditionSpec;
 
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
-/// The field manager with which `enable-review` of release 0.7 writes `spec.rootAdmins`. It expects an immediate effect.
-const RELEASED_PLUGIN: &str = "kubectl-confman";
+/// A stored `spec.rootAdmins` with this field manager was written to turn review on at once, and has no annotation for that.
+const IMMEDIATE_FIELD_MANAGER: &str = "kubectl-confman";
 
 pub(super) fn rules_condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> ConditionSpec {
     let Some(preset) = live.governance.identity.preset else {
-        let upgrade_hint = if live.cluster_version < 2 {
-            "upgrade the nodes, wait until status.clusterVersion is 2, then "
-        } else {
-            ""
-        };
         let message = format!(
             "AWS role sessions, cloud service accounts and shared admin credentials count as people, so one person or two \
-             pipelines can publish alone. To fix this, {upgrade_hint}choose a preset (Generic, EKS, GKE, AKS or OpenShift) and have a \
+             pipelines can publish alone. To fix this, choose a preset (Generic, EKS, GKE, AKS or OpenShift) and have a \
              second root admin approve it: {}",
             set_preset_command(cluster, "PRESET")
         );
@@ -47,12 +42,12 @@ pub(super) fn review_off_condition(live: &ClusterGovernanceStatus) -> Option<Con
 /// Returns whether the writer of `spec.rootAdmins` wants review on without waiting for those admins to approve.
 pub(super) fn wants_review_at_once(cluster: &ConfmanCluster) -> bool {
     let is_annotated = cluster.annotations().get(ENABLE_REVIEW_ANNOTATION) == Some(&cluster.spec.root_admins.join(","));
-    let is_by_released_plugin = cluster.managed_fields().iter().any(|entry| {
+    let has_field_manager = cluster.managed_fields().iter().any(|entry| {
         let fields = entry.fields_v1.as_ref();
-        entry.manager.as_deref() == Some(RELEASED_PLUGIN)
+        entry.manager.as_deref() == Some(IMMEDIATE_FIELD_MANAGER)
             && fields.is_some_and(|fields| fields.0.pointer("/f:spec/f:rootAdmins").is_some())
     });
-    is_annotated || is_by_released_plugin
+    is_annotated || has_field_manager
 }
 
 /// Returns the message that blocks a bootstrap on EKS if the spec has no identity preset. With the default preset,

@@ -11,6 +11,7 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 
 use super::previous_issuer::PreviousIssuer;
+use crate::floor;
 use crate::node_client::clients::NodeAddress;
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::EventSpec;
@@ -94,6 +95,8 @@ pub(crate) struct Observed {
     pub node_losses: Vec<Option<NodeLoss>>,
     /// The status that each node reports, by pod ordinal; `None` if it is unreachable.
     pub node_statuses: Vec<Option<NodeStatus>>,
+    /// The cluster version, as the nodes have last reported it.
+    pub cluster_version: Option<u16>,
 }
 
 impl Observed {
@@ -113,6 +116,16 @@ impl Observed {
                 .is_some_and(|reported| reported.as_str() == id)
         };
         recorded_id == Some(id.as_str()) || self.node_statuses.iter().flatten().any(has_our_id)
+    }
+
+    /// Returns the release of each node that responds.
+    pub(crate) fn releases(&self) -> impl Iterator<Item = &str> {
+        let statuses = self.node_statuses.iter().flatten();
+        statuses.map(|status| status.version.as_str())
+    }
+
+    pub(crate) fn is_below_floor(&self) -> bool {
+        self.is_bootstrapped() && floor::is_below(self.cluster_version, self.releases())
     }
 
     /// Returns the names of the pods whose node status (`None` if unreachable) satisfies `predicate`.

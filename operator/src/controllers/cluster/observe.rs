@@ -10,8 +10,9 @@ mod volumes;
 use std::time::Duration;
 
 use confman_api::client::OperatorClient;
+use confman_api::cluster_version::MIN_SERVING_VERSION;
 use confman_api::ids::ClusterId;
-use confman_api::internal::{NodeStatus, RetireStampKey};
+use confman_api::internal::NodeStatus;
 use confman_crds::ConfmanCluster;
 use confman_translate::workload::controller_of;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -25,7 +26,7 @@ use super::model::{
 };
 use super::previous_issuer::PreviousIssuer;
 use super::resources::metadata::STATEFUL_SET_KIND;
-use super::resources::{self, desired_resources, prune_protection, statefulset, tls};
+use super::resources::{self, desired_resources, prune_protection, settings, statefulset, tls};
 use super::{client_tls, image, placement};
 use crate::error::{Error, with_causes};
 use crate::names::{self, ClusterNames};
@@ -33,7 +34,7 @@ use crate::node_client::clients::{CA_ENTRY, NodeAddress, node_count};
 use crate::runtime::context::Context;
 use crate::runtime::service_accounts::TokenIssuer;
 use crate::uid_map::Forget as _;
-use crate::{secret, stamp_keys};
+use crate::{floor, secret, stamp_keys};
 
 /// Time limit for querying a node. It is short, because a node serves its status from memory.
 pub(super) const NODE_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -109,11 +110,13 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         unreachable_for: Vec::new(),
         node_losses: Vec::new(),
         node_statuses: Vec::new(),
+        cluster_version: floor::reported_version(cluster),
         nodes: addresses,
         id,
     };
 
     observed.node_statuses = fetch_node_statuses(&observed, context).await?;
+    observe_cluster_version(&mut observed, context).await;
     observed.desired_tls = client_tls::desired(&observed, jiff::Timestamp::now());
     observed.unreachable_for = context.unreachable_nodes.record(&uid, &observed.node_statuses);
     observed.node_losses = node_loss::observe(&observed, context).await?;
@@ -190,10 +193,20 @@ fn resources_to_apply(
         server_ca: observed.desired_tls.ca.as_ref(),
         offers_https: observed.desired_tls.has_port,
     };
-    let desired = tls::adjust_for_certificate(observed, with_previous_issuer(desired_resources(cluster, &inputs)?));
+    let desired = with_previous_issuer(desired_resources(cluster, &inputs)?);
+    let mut desired = tls::adjust_for_certificate(observed, desired);
+
+    let is_stateful_set = |object: &DynamicObject| resources::is_kind(object, STATEFUL_SET_KIND);
+    // A pod of an old release must come back as it was, so its template stays until the spec asks for another.
+    let is_as_specified = |set: &StatefulSet| {
+        settings::template_matches_spec(&cluster.spec, set)
+            && usize::try_from(inputs.replicas) == Ok(spec_replicas(set))
+    };
+    if observed.is_below_floor() && set.is_some_and(is_as_specified) {
+        desired.retain(|object| !is_stateful_set(object));
+    }
 
     // Recreate a missing `StatefulSet` at once: without it the cluster loses its pods and stops serving reads.
-    let is_stateful_set = |object: &DynamicObject| resources::is_kind(object, STATEFUL_SET_KIND);
     let is_missing = set.is_none() && desired.iter().any(is_stateful_set);
     Ok((is_missing || context.applied.is_due(&observed.uid(), &desired)).then_some(desired))
 }
@@ -255,7 +268,7 @@ async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
         Ok(updates) => {
             observed.distrusts_admission = Some(updates.distrusts_admission);
             observed.new_stamp_keys = updates.to_register;
-            if !updates.to_retire.is_empty() && can_retire_keys(&client).await {
+            if !observed.is_below_floor() {
                 observed.stamp_keys_to_retire = updates.to_retire;
             }
         }
@@ -266,9 +279,17 @@ async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
     }
 }
 
-async fn can_retire_keys(client: &OperatorClient) -> bool {
-    let response = tokio::time::timeout(NODE_QUERY_TIMEOUT, client.get_governance_status()).await;
-    matches!(response, Ok(Ok(live)) if live.cluster_version >= RetireStampKey::MIN_CLUSTER_VERSION)
+/// Asks for the cluster version until it has reached the floor. From then on, the governance step keeps it up to date.
+async fn observe_cluster_version(observed: &mut Observed, context: &Context) {
+    if observed.cluster_version >= Some(MIN_SERVING_VERSION) || !has_quorum(&observed.node_statuses) {
+        return;
+    }
+    let Ok(client) = context.node_clients.get(&observed.cluster).await else {
+        return;
+    };
+    if let Ok(Ok(live)) = tokio::time::timeout(NODE_QUERY_TIMEOUT, client.get_governance_status()).await {
+        observed.cluster_version = Some(live.cluster_version);
+    }
 }
 
 /// Returns the bootstrap token, unless the Secret belongs to an earlier cluster and awaits garbage collection.
@@ -334,5 +355,23 @@ mod tests {
         assert_eq!(to_apply(&observed), None);
         observed.stateful_set = None;
         assert_eq!(to_apply(&observed), Some(objects));
+    }
+
+    #[tokio::test]
+    async fn old_cluster_keeps_its_pod_template_until_the_spec_changes() {
+        let (context, _api_server) = context_with_unresponsive_api();
+        let applies_stateful_set = |observed: &Observed| {
+            let objects = resources_to_apply(observed, None, false, &context).expect("objects");
+            let objects = objects.expect("nothing was applied yet");
+            objects.iter().any(|it| resources::is_kind(it, STATEFUL_SET_KIND))
+        };
+        let mut observed = running_cluster(3, 3);
+        let set = observed.stateful_set.as_mut().and_then(|set| set.spec.as_mut());
+        set.expect("a spec").replicas = Some(3);
+        assert!(applies_stateful_set(&observed));
+        observed.cluster_version = Some(MIN_SERVING_VERSION - 1);
+        assert!(!applies_stateful_set(&observed));
+        observed.cluster.spec.image = "confman-node:2".to_owned();
+        assert!(applies_stateful_set(&observed));
     }
 }

@@ -5,6 +5,7 @@
 //! membership, pod or volume change (see `change`).
 
 pub(crate) mod change;
+pub(crate) mod cold_start;
 mod node_loss;
 mod pods;
 pub(crate) mod recovery;
@@ -236,7 +237,9 @@ fn plan_running_cluster(observed: &Observed, steps: &mut Vec<Step>) -> ClusterPh
     }
     match Cause::combine(changes.iter().map(|change| &change.cause)) {
         Some(cause) => ClusterPhase::Changing(cause),
-        None => secrets::deferred_tls_phase(observed).unwrap_or(ClusterPhase::Steady),
+        None => cold_start::phase(observed)
+            .or_else(|| secrets::deferred_tls_phase(observed))
+            .unwrap_or(ClusterPhase::Steady),
     }
 }
 
@@ -282,6 +285,9 @@ fn plan_new_cluster(
         return ClusterPhase::Forming(Reason::Restoring.with(message));
     }
 
+    if let Some(cause) = cold_start::old_image_cause(observed) {
+        return ClusterPhase::Stalled(cause);
+    }
     if let Some(message) = identity::missing_preset_message(&observed.cluster).filter(|_| observed.is_eks) {
         return ClusterPhase::Stalled(Reason::PresetRequired.with(message));
     }

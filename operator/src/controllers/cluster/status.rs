@@ -14,7 +14,7 @@ use super::governance::{GOVERNANCE_DIFFERS, GOVERNANCE_PENDING, GovernanceResult
 use super::identity::IDENTITY_RULES;
 use super::members::{has_quorum, most_current_status};
 use super::model::{ClusterPhase, ExecutionResult, Observed, Plan};
-use super::plan::{recovery, volumes};
+use super::plan::{cold_start, recovery, volumes};
 use super::resources::tls;
 use super::{backup, client_tls, image, placement};
 use crate::error::Error;
@@ -94,6 +94,7 @@ pub(super) fn compute_status(
         } else {
             old.cluster_id
         },
+        cluster_version: observed.cluster_version.map(i32::from),
         image: image::status_image(cluster, set),
         leader: leader.and_then(|id| pod_of_member(observed, id)),
         term: highest_term(statuses).and_then(|term| i64::try_from(term).ok()),
@@ -184,6 +185,12 @@ fn find_problems(
 
     problems.extend(result.stalled.clone().map(Problem::stalled));
     problems.extend(distrust_problem(observed));
+    // A pause or another change must not hide this.
+    match cold_start::phase(observed) {
+        Some(ClusterPhase::Stalled(cause)) => problems.push(Problem::stalled(cause)),
+        Some(ClusterPhase::Changing(cause)) => problems.push(Problem::in_progress(cause)),
+        Some(_) | None => {}
+    }
 
     if lacks_quorum(observed) {
         let detail = if not_serving.is_empty() {

@@ -43,10 +43,8 @@ pub(super) struct Observed {
     pub(super) comparison: Result<CompareResponse, Cause>,
     /// The other sets of the same `ConfigNamespace`, by name.
     pub(super) siblings: Vec<Arc<ConfigSetSummary>>,
-    /// What the nodes have recorded for all sets of the namespace. `None` before cluster version 9, and for a temporary set.
+    /// What the nodes have recorded for all sets of the namespace. `None` for a temporary set.
     pub(super) records: Option<Vec<ManagedKeys>>,
-    /// Whether the cluster version allows an edit to wait and to be renewed. Older nodes cannot report a hotfix in between.
-    pub(super) can_order_edits: bool,
     /// The sets that have yet to publish a key that the latest edit prunes.
     pub(super) suppliers: Vec<Supplier>,
     /// The path that the `ConfigNamespace` has now, if its cluster can be reached.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use confman_api::client::{ClientError, OperatorClient};
-use confman_api::cluster_version::Feature;
 use confman_api::config_set::KeyValues;
 use confman_api::ids::{ConfigKey, RequestId};
 use confman_api::internal::{ManagedKeys, RequestState};
@@ -54,7 +53,6 @@ pub(super) async fn observe(
 
     let desired = config_set::desired_values(&set.spec);
     let connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
-    let connection = connection.and_then(|connection| connection.require_version(2, "a ConfigSet"));
     let mut siblings = context.stores.sets.state_filter(|other| other.is_sibling_of(summary));
     siblings.sort_by_key(|other| other.name_any());
     let reference = ObjectRef::new(&set.spec.namespace_ref.name).within(&namespace);
@@ -76,7 +74,6 @@ pub(super) async fn observe(
         comparison: Ok(CompareResponse::default()),
         siblings,
         records: None,
-        can_order_edits: connection.as_ref().is_ok_and(|it| it.has(Feature::ManagedKeys)),
         suppliers: Vec::new(),
         now: jiff::Timestamp::now(),
     };
@@ -142,7 +139,7 @@ async fn read_nodes(
     connection: &ClusterConnection,
 ) -> Result<CompareResponse, ClientError> {
     let (client, namespace) = (&connection.client, connection.path.clone());
-    if config_set::is_permanent(&observed.set.spec) && observed.can_order_edits {
+    if config_set::is_permanent(&observed.set.spec) {
         observed.records = Some(client.list_managed_keys(&namespace).await?);
     }
 

@@ -132,10 +132,10 @@ fn unpublished_state(observed: &Observed, differing: &[String]) -> EditState {
     }
 }
 
-/// Whether the edit prunes or was renewed, in a cluster that is new enough to let such an edit wait.
+/// Whether the edit prunes or was renewed, which lets it wait.
 fn may_have_waited(observed: &Observed) -> bool {
     let renewals = observed.set.spec.edit.as_ref().and_then(|edit| edit.renewals);
-    observed.can_order_edits && (!observed.deletes().is_empty() || renewals > Some(0))
+    !observed.deletes().is_empty() || renewals > Some(0)
 }
 
 /// A stamp from the future, by a wrong clock, does not make the wait longer.
@@ -177,8 +177,7 @@ fn can_renew(observed: &Observed, differing: &[String]) -> bool {
     let stamp = observed.set.spec.edit.as_ref().map(|edit| &edit.requested_by);
     let is_closed = request_state::parse(observed.request_state()).is_some_and(RequestState::is_final);
     let was_turned_down = !observed.was_live() && (is_closed || observed.is_request_gone());
-    observed.can_order_edits
-        && !was_turned_down
+    !was_turned_down
         && stamp.map(|stamp| &stamp.cluster_id) == observed.recovery.cluster_id.as_ref()
         && observed.changed_path().is_none()
         && overtaken_keys(observed, differing).is_empty()
@@ -305,7 +304,6 @@ mod tests {
             comparison: Ok(serde_json::from_value(comparison).expect("a comparison")),
             siblings: Vec::new(),
             records: None,
-            can_order_edits: true,
             path: None,
             cluster: None,
             projections: Vec::new(),

@@ -452,7 +452,6 @@ mod tests {
             comparison: Err(Reason::ClusterUnavailable.with("")),
             siblings: Vec::new(),
             records: None,
-            can_order_edits: true,
             path: None,
             cluster: None,
             projections: Vec::new(),

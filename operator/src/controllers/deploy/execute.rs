@@ -209,7 +209,7 @@ pub(super) async fn record_first_content(
         return Ok(());
     };
 
-    let published = source::fetch_files(owner.object, projection, nodes, owner.context).await?;
+    let published = source::fetch_files(owner.object, projection, nodes).await?;
     if !published.is_ok_and(|files| has_no_keys(projection, &files)) {
         return Ok(());
     }

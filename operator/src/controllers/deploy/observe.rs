@@ -193,7 +193,7 @@ async fn read_store(
     map: &ConfigMap,
     deploys: &Deploys,
 ) -> Result<Option<Store>, Error> {
-    let (object, context) = (owner.object, owner.context);
+    let object = owner.object;
     let progress = match deploys.staged_id() {
         Some(id) => nodes
             .get_deploy(owner.path, id)
@@ -210,11 +210,11 @@ async fn read_store(
         // The last two views are what the bake gets, which is what all pods get, and the values without any running
         // change.
         for stage in stage_views.last_chunk::<2>().into_iter().flatten() {
-            views.push(source::fetch_stage_files(object, projection, view, &stage.changes, nodes, context).await?);
+            views.push(source::fetch_stage_files(object, projection, view, &stage.changes, nodes).await?);
         }
     } else {
         // No rollout of the namespace restarts pods, so the published files are the only view.
-        views.push(source::fetch_files(object, projection, nodes, context).await?);
+        views.push(source::fetch_files(object, projection, nodes).await?);
     }
     let views: Vec<_> = views.into_iter().collect::<Result<_, _>>().unwrap_or_default();
     if views

@@ -13,6 +13,7 @@ use confman_translate::namespace_path;
 use kube::ResourceExt as _;
 
 use crate::error::{Error, with_causes};
+use crate::floor;
 use crate::names::ClusterNames;
 use crate::runtime::context::Context;
 use crate::telemetry::metrics::DeployLabels;
@@ -33,7 +34,7 @@ pub(super) async fn keep_reporting(context: &Context) {
             .metrics
             .set_failed_deploys(objects.iter().flat_map(|object| to_labels(object)).collect());
         let told_before = std::mem::take(&mut told);
-        for cluster in context.stores.clusters.state() {
+        for cluster in context.stores.clusters.state_filter(|it| !floor::is_reported_below(it)) {
             let (uid, deploys) = (cluster.uid(), list_for(&cluster, &objects));
             if deploys.is_empty() && !told_before.contains(&uid) {
                 continue;
@@ -83,8 +84,6 @@ fn list_for(cluster: &ConfmanCluster, objects: &[Arc<ConfigNamespace>]) -> Vec<F
 
 async fn send(cluster: &ConfmanCluster, deploys: &[FailedDeploy], context: &Context) -> Result<(), Error> {
     let client = context.node_clients.get(cluster).await?;
-    match client.report_failed_deploys(deploys).await {
-        Err(error) if error.is_not_found() => Ok(()),
-        result => result.map_err(Error::node("report failed deploys")),
-    }
+    let reported = client.report_failed_deploys(deploys).await;
+    reported.map_err(Error::node("report failed deploys"))
 }

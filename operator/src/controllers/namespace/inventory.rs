@@ -19,7 +19,7 @@ use kube::api::ObjectMeta;
 
 use super::model::{ClusterView, Observed};
 use crate::config_map::first_values::was_written;
-use crate::config_map::{self, hold, source};
+use crate::config_map::{self, hold};
 use crate::error::{Error, is_forbidden};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
@@ -82,7 +82,7 @@ pub(super) async fn observe(
         // A `ConfigMap` that was written since `earlier` only seems to be ahead of the store.
         let status = client.get_namespace_status(&path).await;
         let store = status.map_err(Error::node("read the namespace's status"))?.store;
-        let store = store.map_or_else(|| source::assume_history(object, context), Ok)?;
+        let store = store.ok_or(Error::Incomplete("history of the store"))?;
         suspects.retain(|map| hold::is_foreign(object, map, &store));
     }
 

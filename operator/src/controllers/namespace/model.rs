@@ -3,7 +3,6 @@
 use super::connection::Offer;
 use crate::reason::Cause;
 use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
-use confman_api::rollout_settings::ROLLOUT_SETTINGS_MIN_CLUSTER_VERSION;
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::ConfigNamespace;
 use confman_translate::mac::signed_digest;
@@ -16,18 +15,8 @@ pub(crate) struct Observed {
     pub view: ClusterView,
     /// The schema from `spec.schema.configMapRef`.
     pub schema: SchemaText,
-    /// The cluster version. It is 1 while the cluster is unreachable, which is harmless because nothing is sent then.
-    pub cluster_version: u16,
     /// How readers reach the cluster; `None` if its status does not say, or while it is unreachable.
     pub(super) offer: Option<Offer>,
-}
-
-impl Observed {
-    /// Whether the cluster version is high enough for the nodes to store rollout and watch settings as
-    /// governance.
-    pub(crate) fn cluster_supports_rollout_settings(&self) -> bool {
-        self.cluster_version >= ROLLOUT_SETTINGS_MIN_CLUSTER_VERSION
-    }
 }
 
 /// The cluster's view of the namespaces that concern a `ConfigNamespace`.

@@ -1,4 +1,4 @@
-//! The observe step: reads the related namespaces from the cluster, the schema, and the cluster version.
+//! The observe step: reads the related namespaces from the cluster, and the schema.
 
 use confman_api::client::OperatorClient;
 use confman_api::internal::ConfigNamespace as Declared;
@@ -10,7 +10,7 @@ use super::connection::Offer;
 use super::model::{ClusterView, Observed};
 use super::schema;
 use crate::error::{Error, with_causes};
-use crate::names::{ClusterNames, cluster_version};
+use crate::names::ClusterNames;
 use crate::reason::Reason;
 use crate::runtime::conditions::is_true;
 use crate::runtime::connect;
@@ -55,7 +55,6 @@ pub(super) async fn observe(
         object: object.clone(),
         view,
         schema,
-        cluster_version: cluster.as_deref().map_or(1, cluster_version),
         offer: cluster.as_deref().and_then(Offer::of),
     };
     Ok((observed, client))

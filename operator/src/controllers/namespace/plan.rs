@@ -1,7 +1,6 @@
 //! The plan step: builds the desired declaration from the spec, and compares it with the cluster's namespace.
 
 use confman_api::internal::{Claim, ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
-use confman_api::rollout_settings::SAFEGUARDS_LABEL;
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::GOVERNANCE_STAMP_ANNOTATION;
 use confman_translate as translate;
@@ -59,10 +58,7 @@ fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     let object = &observed.object;
     let invalid = |error: translate::FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
     let path = translate::namespace_path(&object.spec).map_err(invalid)?;
-    let mut settings = translate::namespace_settings(&object.spec).map_err(invalid)?;
-    if !observed.cluster_supports_rollout_settings() {
-        settings.labels.remove(SAFEGUARDS_LABEL);
-    }
+    let settings = translate::namespace_settings(&object.spec).map_err(invalid)?;
     let mut settings = schema::inline_schema(settings, observed)?;
     let governance = parse_governance_stamp(observed)?;
     if translate::governance_digest_with_defaults(&object.spec) == Ok(governance.statement.governance_digest) {

@@ -19,7 +19,6 @@ use crate::config_map::first_values::is_pending;
 use crate::config_map::{self, source, sync};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
-use crate::rollout_phase::legacy_rollouts;
 use crate::runtime::caches::projections::{ActiveProjections, SyncedConfigMaps};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
@@ -106,7 +105,7 @@ async fn write_projections(
         desired_names.extend(stages.iter().map(|stage| stage.config_map.clone()));
         desired_names.extend(stages.is_empty().then(|| name.clone()));
 
-        let files = match source::fetch_files(object, projection, client, context).await? {
+        let files = match source::fetch_files(object, projection, client).await? {
             Ok(files) => files,
             Err(cause) => {
                 problems.push(cause);
@@ -227,14 +226,12 @@ fn may_have_unused(
 fn restart_denial(object: &ConfigNamespace) -> Option<Cause> {
     let status = object.status.as_ref()?;
     let workloads = status.watch_progress.iter().flat_map(|progress| &progress.workloads);
-    let projected = workloads.filter(|workload| {
+    let mut projected = workloads.filter(|workload| {
         let restart = workload.restart.as_ref();
         // A refused eviction blocks its stage, but says nothing against the projection.
         restart.is_some_and(|restart| !restart.config_maps.is_empty() && restart.evicting.is_empty())
     });
-    let legacy_stages = legacy_rollouts(status).iter().flat_map(|rollout| &rollout.stages);
-    let mut all = projected.chain(legacy_stages.flat_map(|stage| &stage.workloads));
-    all.find_map(|workload| Some(Reason::RestartDenied.with(workload.denial.clone()?)))
+    projected.find_map(|workload| Some(Reason::RestartDenied.with(workload.denial.clone()?)))
 }
 
 /// Reports the keys that could not be rendered into the `ConfigMap` `name`, with the cause for the first few.

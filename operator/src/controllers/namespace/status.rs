@@ -312,7 +312,6 @@ mod tests {
             object,
             view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
             schema: SchemaText::Missing,
-            cluster_version: confman_api::rollout_settings::ROLLOUT_SETTINGS_MIN_CLUSTER_VERSION,
             offer: None,
         };
         let synced = SyncResult {
@@ -362,7 +361,6 @@ mod tests {
                 object: serde_json::from_value(object).expect("a namespace"),
                 view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
                 schema: SchemaText::Missing,
-                cluster_version: 5,
                 offer: None,
             };
             let report = observed.object.status.as_ref().and_then(namespace_report);

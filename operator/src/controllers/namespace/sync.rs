@@ -198,13 +198,11 @@ fn has_accepted_rollout_settings(observed: &Observed) -> bool {
         return false;
     };
     // Stages from before cluster version 3 are not recorded by the nodes. They count as accepted if they are already in
-    // effect, or while the nodes cannot record them.
+    // effect.
     let status = observed.object.status.as_ref();
     let is_in_effect = status
         .is_some_and(|it| translate::rollout::convert_rollout_settings(&it.projections, None).as_ref() == Ok(&desired));
-    desired == accepted
-        || (accepted.allows_unstamped_change(&desired)
-            && (is_in_effect || !observed.cluster_supports_rollout_settings()))
+    desired == accepted || (accepted.allows_unstamped_change(&desired) && is_in_effect)
 }
 
 /// Whether `condition` reports a projection, rollout or webhook failure that a user must fix, which stalls the object.

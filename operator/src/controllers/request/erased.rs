@@ -33,24 +33,11 @@ pub(super) fn has_outdated_comment(status: &PublishRequestStatus, view: &Publish
 }
 
 fn has_erased_reason(view: &PublishRequestView) -> bool {
-    let Some(review) = &view.review else { return false };
-    review
-        .reason_erased
-        .unwrap_or_else(|| view.reason.as_deref().is_some_and(legacy_is_erased))
+    view.review.iter().any(|review| review.reason_erased == Some(true))
 }
 
 fn has_erased_review(view: &PublishRequestView) -> bool {
-    let Some(review) = &view.review else { return false };
-    let steps = view.steps.iter().filter_map(|step| step.comment.as_deref());
-    let undo = view.undone.as_ref().and_then(|undone| undone.comment.as_deref());
-    review
-        .comment_erased
-        .unwrap_or_else(|| steps.chain(undo).any(legacy_is_erased))
-}
-
-/// Nodes before 0.6 do not say which texts they have erased.
-fn legacy_is_erased(text: &str) -> bool {
-    text.ends_with(']') && text.contains("[erased by pr-")
+    view.review.iter().any(|review| review.comment_erased == Some(true))
 }
 
 /// Deletes the object if it is the operator's and holds something erased. Returns true if that has to wait.

@@ -3,8 +3,7 @@
 use confman_api::client::OperatorClient;
 use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::internal::Operation;
-use confman_crds::{PublishRequest, PublishRequestSpec};
-use confman_translate as translate;
+use confman_crds::PublishRequest;
 use confman_translate::text::truncate;
 use kube::ResourceExt as _;
 
@@ -44,7 +43,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
     };
     let uid = object.uid().unwrap_or_default();
     let id = RequestId::parse(&uid).map_err(|_| Error::Incomplete("usable uid"))?;
-    let found = look_up(summary, &id, Some(&object.spec), context).await?;
+    let found = look_up(summary, &id, context).await?;
     let Lookup {
         view,
         client,
@@ -83,24 +82,14 @@ impl Lookup {
     }
 }
 
-/// Asks the request's cluster about it. With its `spec`, the cluster must be new enough for the fields that it uses.
-pub(super) async fn look_up(
-    summary: &RequestSummary,
-    id: &RequestId,
-    spec: Option<&PublishRequestSpec>,
-    context: &Context,
-) -> Result<Lookup, Error> {
+/// Asks the request's cluster about it.
+pub(super) async fn look_up(summary: &RequestSummary, id: &RequestId, context: &Context) -> Result<Lookup, Error> {
     if summary.is_final() && is_orphan(summary, &context.stores).await {
         return look_up_orphan(summary, id, context).await;
     }
 
     let namespace = summary.namespace().unwrap_or_default();
-    let mut connection = connect::to_namespace(&namespace, &summary.spec.namespace_ref.name, context).await?;
-    // The planner reports an invalid spec.
-    let spec = spec.and_then(|spec| translate::request_spec(spec).ok());
-    if let Some((version, feature)) = spec.and_then(|spec| spec.newest_feature()) {
-        connection = connection.and_then(|connection| connection.require_version(version, feature));
-    }
+    let connection = connect::to_namespace(&namespace, &summary.spec.namespace_ref.name, context).await?;
     let connection = match connection {
         Ok(connection) => connection,
         Err(cause) => return Ok(Lookup::without_namespace(RequestLookup::Unavailable(cause), None)),

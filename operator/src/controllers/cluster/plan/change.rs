@@ -1,7 +1,7 @@
 //! Collects the pending changes to a running cluster's membership, pods and volumes. Disruptive changes affect one node
-//! at a time, and only while the others are healthy.
+//! at a time, and only while the others are healthy, except in a cold start.
 
-use super::{node_loss, pods, recovery, scaling, volumes};
+use super::{cold_start, node_loss, pods, recovery, scaling, volumes};
 use crate::controllers::cluster::members::Membership;
 use crate::controllers::cluster::model::{Observed, PendingChange};
 
@@ -17,6 +17,11 @@ pub(crate) fn pending_changes(observed: &Observed) -> Vec<PendingChange> {
     } else {
         None
     };
+    let pod_change = if observed.is_below_floor() {
+        cold_start::replace_pods(observed, rolling_change)
+    } else {
+        rolling_change
+    };
     let lost_volume_change = node_loss::replace_lost_volume(observed, members.as_ref());
     let volume_expansion = volumes::plan_expansion(observed);
     let recovery_cleanup = recovery::replace_old_cluster_pods(observed);
@@ -25,7 +30,7 @@ pub(crate) fn pending_changes(observed: &Observed) -> Vec<PendingChange> {
         recovery_cleanup,
         lost_volume_change,
         scaling_change,
-        rolling_change,
+        pod_change,
         volume_expansion,
     ]
     .into_iter()

@@ -25,7 +25,7 @@ type PodsWithOrdinals<'a> = Vec<(usize, &'a ObservedPod)>;
 
 /// Returns the pods with an outdated settings digest or from before a `kubectl rollout restart`, split into terminating
 /// and remaining ones.
-fn outdated_pods(observed: &Observed) -> (PodsWithOrdinals<'_>, PodsWithOrdinals<'_>) {
+pub(super) fn outdated_pods(observed: &Observed) -> (PodsWithOrdinals<'_>, PodsWithOrdinals<'_>) {
     let desired_digest = settings::digest(&observed.cluster.spec);
     let set = observed.stateful_set.as_ref();
     let restart = set.and_then(|set| settings::template_annotation(set, settings::RESTARTED_AT_ANNOTATION));
@@ -40,11 +40,11 @@ fn outdated_pods(observed: &Observed) -> (PodsWithOrdinals<'_>, PodsWithOrdinals
 }
 
 /// Whether a pod created now would have the current spec's settings.
-fn is_template_current(observed: &Observed) -> bool {
+pub(super) fn is_template_current(observed: &Observed) -> bool {
     synced_stateful_set(observed).is_some_and(|set| settings::template_matches_spec(&observed.cluster.spec, set))
 }
 
-fn replace_operation(observed: &Observed, ordinal: usize, pod: &ObservedPod) -> Operation {
+pub(super) fn replace_operation(observed: &Observed, ordinal: usize, pod: &ObservedPod) -> Operation {
     Operation::ReplacePod {
         pod: observed.nodes[ordinal].pod.clone(),
         uid: pod.uid.clone(),

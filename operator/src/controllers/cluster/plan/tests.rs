@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use confman_api::cluster_version::MIN_SERVING_VERSION;
 use confman_api::ids::Timestamp;
 use confman_api::internal::{BackupStatus, MemberRole, NodeStatus, StampKey};
 use confman_api::stamp::{KeyRetirementStatement, Signed, StampKeyStatement};
@@ -76,6 +77,7 @@ pub(crate) fn starting_cluster() -> Observed {
         unreachable_for: vec![None; 3],
         node_losses: vec![None; 3],
         node_statuses: vec![None; 3],
+        cluster_version: Some(MIN_SERVING_VERSION),
     }
 }
 
@@ -83,7 +85,7 @@ pub(crate) fn node_status(leader: Option<&str>, cluster_id: Option<&str>) -> Nod
     NodeStatus {
         node_id: "1".to_owned(),
         cluster_id: cluster_id.map(|id| ClusterId::parse(id).expect("an id")),
-        version: "0.1.0".to_owned(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
         role: MemberRole::Follower,
         term: 1,
         leader: leader.map(str::to_owned),

@@ -5,7 +5,7 @@ use crate::node_client::clients::{INTERNAL_PORT, PEER_PORT};
 /// The name and number of a container port.
 pub(crate) type NamedPort = (&'static str, u16);
 pub(super) const HTTP_PORT: NamedPort = ("http", 8080);
-/// The second client port, which always uses TLS. Nodes before version 0.4 do not serve it, so it is not in [`PORTS`].
+/// The second client port, which always uses TLS. A Service offers it only once every node serves it, so it is not in [`PORTS`].
 pub(crate) const HTTPS_PORT: NamedPort = ("https", 8443);
 pub(super) const INTERNAL_API_PORT: NamedPort = ("internal", INTERNAL_PORT);
 pub(super) const RAFT_PORT: NamedPort = ("peers", PEER_PORT);

@@ -41,7 +41,7 @@ fn node_status(ordinal: usize, members: usize) -> NodeStatus {
     NodeStatus {
         node_id: format!("id-{ordinal}"),
         cluster_id: is_member.then(|| ClusterId::parse("cluster-1").expect("an id")),
-        version: "0.1.0".to_owned(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
         role: if is_member { role(ordinal) } else { MemberRole::Learner },
         term: u64::from(is_member),
         leader: is_member.then(|| "id-0".to_owned()),
