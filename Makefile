@@ -182,11 +182,9 @@ test-tutorial: prepare build ## Run the commands of the README, the tutorial and
 	@$(STEP) "the tutorial on real pods" cargo test --workspace --locked --test e2e -- tutorial:: --ignored --nocapture --test-threads=1
 
 .PHONY: lifecycle
-# The nodes take over a rollout only once the cluster version is raised, which takes an hour by default.
-lifecycle: export CONFMAN_IMAGE_ENV = CONFMAN_ROLLBACK_WINDOW_SECONDS=5
-lifecycle: prepare build ## Test an upgrade from each release, failover, volume loss and restore (RELEASES=; real pods; builds each release once)
+lifecycle: prepare build ## Test an upgrade, failover, volume loss and restore from 0.9.0, and a cold start from 0.3.0 (RELEASES=; real pods; builds each release once)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
-	@for version in $${RELEASES:-$$(cut -d ' ' -f 1 e2e/testdata/releases.txt)}; do released=$$(e2e/scripts/released "$$version"); \
+	@for version in $${RELEASES:-0.9.0 0.3.0}; do released=$$(e2e/scripts/released "$$version"); \
 	$(STEP) "lifecycle from $$version on real pods" env CONFMAN_RELEASED="$$released" \
 	cargo test --workspace --locked --test e2e -- lifecycle:: --ignored --nocapture; done
 
@@ -274,7 +272,7 @@ corruption: prepare ## Corrupt a volume with bit flips and truncated files, and 
 	cargo test --workspace --locked --test store -- flips:: --nocapture
 
 .PHONY: upgrades
-upgrades: prepare ## Upgrade and roll back under load: from each release, and to a stand-in for the next cluster version (RELEASES=; builds them)
+upgrades: prepare ## Upgrade from earlier releases, and to a stand-in for the next cluster version, with rollbacks under load (RELEASES=; builds them)
 	@e2e/scripts/upgrades
 
 ##@ Fuzzing, model checking and mutation testing

@@ -3,6 +3,7 @@
 //!
 //! `DEMO_STEPS` lists the steps, which share a `DemoContext` and are implemented in the submodules.
 
+mod cold_start;
 mod config_set;
 mod day_two;
 mod failover;
@@ -33,12 +34,12 @@ use crate::harness::kubectl::{Kubectl, check_condition};
 use crate::harness::kubernetes::Kubernetes;
 use crate::harness::release::Release;
 use anyhow::Context as _;
+use confman_api::cluster_version::MIN_SERVING_VERSION;
 use serde_json::Value;
 
 pub use crate::harness::kubernetes::{INSTALL_MANIFEST, NAMESPACE, SYSTEM_NAMESPACE};
 pub use day_two::reconfigure_during_reads;
 pub use govern::loosen_governance;
-pub use lifecycle::LIFECYCLE_STEPS;
 pub use measure::{measure_approval_to_read, median};
 pub use readme::run_quick_start;
 pub use recording::record_resources;
@@ -115,13 +116,13 @@ impl<'a> DemoContext<'a> {
     }
 
     fn use_release(&mut self, binaries: PathBuf) -> anyhow::Result<()> {
-        self.released = Some((Release::of_binaries(&binaries)?, binaries));
+        let release = Release::of_binaries(&binaries)?;
+        // This build's plugin refuses such a cluster.
+        if release.cluster_version < MIN_SERVING_VERSION {
+            shell::link_plugin(self.kubernetes, &binaries.join("kubectl-confman"))?;
+        }
+        self.released = Some((release, binaries));
         Ok(())
-    }
-
-    /// Release 0.1.0 has no Kubernetes logins, `ConfigSet` or rollouts.
-    fn runs_first_release(&self) -> bool {
-        matches!(&self.released, Some((release, _)) if release.cluster_version == 1)
     }
 
     /// Fails if the version numbers have a gap.
@@ -310,20 +311,22 @@ pub fn run_setup_on_release(console: &Console, kubernetes: &Kubernetes, binaries
     demo.run_steps(&DEMO_STEPS[..SETUP_STEPS])
 }
 
-/// Runs the whole demo on a release: its charts, and its node and operator from `binaries`. [`LIFECYCLE_STEPS`]
-/// continues from there.
+/// Installs a release from its charts and `binaries`, and upgrades it to this build. A release that can roll to this
+/// build also goes through the whole demo before, and through failures and a restore afterwards.
 ///
 /// # Errors
 /// As [`run_demo`].
-pub fn run_demo_on_release<'a>(
-    console: &'a Console,
-    kubernetes: &'a Kubernetes,
-    binaries: PathBuf,
-) -> anyhow::Result<DemoContext<'a>> {
+pub fn run_lifecycle(console: &Console, kubernetes: &Kubernetes, binaries: PathBuf) -> anyhow::Result<()> {
+    let starts_cold = Release::of_binaries(&binaries)?.cluster_version < MIN_SERVING_VERSION;
     let mut demo = DemoContext::new(console, kubernetes)?;
     demo.use_release(binaries)?;
-    demo.run_steps(DEMO_STEPS)?;
-    Ok(demo)
+    if starts_cold {
+        demo.run_steps(&DEMO_STEPS[..SETUP_STEPS])?;
+        demo.run_steps(cold_start::STEPS)
+    } else {
+        demo.run_steps(DEMO_STEPS)?;
+        demo.run_steps(lifecycle::STEPS)
+    }
 }
 
 fn run_in_new_context<'a>(

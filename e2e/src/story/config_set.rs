@@ -10,9 +10,6 @@ const MANIFEST: &str = "e2e/src/story/samples/values/payments.yaml";
 
 /// ada applies the sample, and bob approves all of its keys at once.
 pub(super) fn publish(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    if demo.runs_first_release() {
-        return Ok("skipped: release 0.1.0 has no ConfigSet".to_owned());
-    }
     // A `ConfigSet` from an earlier run may have drifted, and applying it unchanged would create no request.
     demo.kubectl
         .run_silently(&["delete", KIND, NAME, "--ignore-not-found"])?;

@@ -54,15 +54,22 @@ pub(super) fn node_image(demo: &DemoContext<'_>) -> anyhow::Result<String> {
 
 /// Installs or upgrades both charts, and runs `helm test`.
 pub(super) fn install_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
+    install_charts(demo)?;
+    test_installation(demo)
+}
+
+pub(super) fn test_installation(demo: &DemoContext<'_>) -> anyhow::Result<String> {
+    let test = ["test", "confman", "-n", SYSTEM_NAMESPACE];
+    Helm::for_kubectl(&demo.kubectl).run_hiding_output(demo.console, &test)?;
+    Ok("helm test passed: admission and the operator work".to_owned())
+}
+
+pub(super) fn install_charts(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     let (console, helm) = (demo.console, Helm::for_kubectl(&demo.kubectl));
     demo.apply("manifests/namespace.yaml")?;
     let operator = image_repository_and_tag(&demo.replacements, "localhost/confman-operator")?;
     let set = format!("image.repository={},image.tag={}", operator.0, operator.1);
-    let set = if demo.runs_first_release() {
-        set
-    } else {
-        format!("{set},nodeImage={}", node_image(demo)?)
-    };
+    let set = format!("{set},nodeImage={}", node_image(demo)?);
     let [crds, confman] = &match &demo.released {
         Some((release, _)) => release.charts(),
         None => [CRDS_CHART, CONFMAN_CHART].map(str::to_owned),
@@ -71,8 +78,7 @@ pub(super) fn install_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<Str
     helm.run_hiding_output(console, &crds)?;
     let confman = ["upgrade", "--install", "confman", confman, "-n", SYSTEM_NAMESPACE];
     helm.run_hiding_output(console, &[&confman[..], &["--wait", "--set", set.as_str()]].concat())?;
-    helm.run_hiding_output(console, &["test", "confman", "-n", SYSTEM_NAMESPACE])?;
-    Ok("helm test passed: admission and the operator work".to_owned())
+    Ok(())
 }
 
 /// Returns the repository and tag of the image that replaces the one named `name`.
@@ -86,10 +92,6 @@ fn image_repository_and_tag<'a>(replacements: &'a [Replacement], name: &str) -> 
 pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.apply("e2e/src/story/samples/namespace.yaml")?;
     create_api_key(demo)?;
-    if demo.runs_first_release() {
-        let key = reader_api_key(demo)?;
-        demo.kubectl.variables.push(("CONFMAN_API_KEY", key));
-    }
     let samples = demo.prepare_manifest(SAMPLES)?;
     // The admission Service may become reachable slightly later than its pods.
     demo.console

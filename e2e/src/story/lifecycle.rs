@@ -7,8 +7,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::day_two::{await_members, pod_uids};
-use super::govern::await_new_namespace;
-use super::install::{await_leader, await_ready, install_operator, load_images, node_image};
+use super::install::{await_leader, await_ready, install_charts, load_images, node_image, test_installation};
 use super::reading::{await_value, reader_stats};
 use super::rollout::{self, CANARY, CHECKOUT};
 use super::{
@@ -27,8 +26,8 @@ const CLUSTER_STATUS: &str = "kubectl describe confmancluster demo";
 const PODS: &str = "kubectl get pods,persistentvolumeclaims -o wide";
 const RESTORE_LOGS: &str = "kubectl logs demo-0 --all-containers --tail=50";
 
-/// These run after [`run_demo_on_release`](super::run_demo_on_release).
-pub const LIFECYCLE_STEPS: &[Step] = &[
+/// These run after the whole demo on a release.
+pub(super) const STEPS: &[Step] = &[
     Step {
         title: "Operator and nodes are upgraded to this build; every read succeeds",
         why: "Nodes restart one at a time, the leader last, and only while all others are healthy.",
@@ -128,28 +127,23 @@ fn lose_volume(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 }
 
 /// Upgrades the charts to this build, and waits until a new operator leads.
-fn upgrade_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
-    demo.kubectl.variables.retain(|(name, _)| *name != "CONFMAN_API_KEY");
+pub(super) fn upgrade_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
     let old = demo
         .kubectl
         .run_silently(&["-n", SYSTEM_NAMESPACE, "get", "pods", "-o", "name"])?;
     demo.released.take().context("the story was not played on a release")?;
     load_images(demo)?;
-    install_operator(demo)?;
+    install_charts(demo)?;
     let lease = (SYSTEM_NAMESPACE, "lease", "confman-operator");
     demo.kubectl.wait_for(demo.console, lease, STEP_TIMEOUT, |lease| {
         let is_new = !old.contains(text_at(lease, "/spec/holderIdentity"));
         Ok(PollResult::found_if(is_new, "no new operator leads"))
-    })?;
-    await_members(demo, 3)
+    })
 }
 
 /// Checks that a projection's rollout, which the release started, outlasts the upgrade of the operator and the nodes.
-/// The nodes then take the rollout over, and neither step restarts a workload again.
+/// Neither step restarts a workload again.
 fn upgrade(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    if demo.runs_first_release() {
-        return upgrade_operator_and_nodes(demo);
-    }
     let request = rollout::start_good_rollout(demo)?;
     // A paused workload stalls the rollout for as long as the upgrade takes.
     demo.run_as_admin(&["rollout", "pause", "deployment", CHECKOUT])?;
@@ -159,7 +153,7 @@ fn upgrade(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     rollout::await_all_stages(demo, "publishrequest", &request)?;
     rollout::await_all_stages(demo, "configset", CHECKOUT)?;
     let main = generation(demo, CHECKOUT)?;
-    await_adoption(demo)?;
+    demo.await_condition("confignamespace", CHECKOUT, "Delivered")?;
     demo.await_condition("publishrequest", &request, "Delivered")?;
     for (name, before) in [(CANARY, canary), (CHECKOUT, main)] {
         anyhow::ensure!(generation(demo, name)? == before, "{name} was restarted again");
@@ -173,25 +167,19 @@ fn generation(demo: &DemoContext<'_>, deployment: &str) -> anyhow::Result<String
     demo.run_as_admin(&["get", "deployment", deployment, "-o", "jsonpath={.metadata.generation}"])
 }
 
-/// Waits until the projection's rollout is at rest, and in the nodes' ledger.
-fn await_adoption(demo: &DemoContext<'_>) -> anyhow::Result<()> {
-    // Release 0.2.0 has no such field, so its rollout would bake for the default time. For the others, nothing changes.
-    let short_bake = r#"[{"op": "add", "path": "/spec/projections/0/rollout/bake", "value": "5s"}]"#;
-    demo.run_as_admin(&["patch", "confignamespace", CHECKOUT, "--type=json", "-p", short_bake])?;
-    await_new_namespace(demo, CHECKOUT)?;
-    demo.wait_for("confignamespace", CHECKOUT, |object| {
-        Ok(if object["status"]["watchProgress"]["rollout"]["coversAll"] == true {
-            check_condition(object, "Delivered")
-        } else {
-            PollResult::NotYet("the nodes have not taken the rollout over".to_owned())
-        })
-    })
+pub(super) fn cluster_version(demo: &DemoContext<'_>) -> anyhow::Result<u64> {
+    let cluster = demo.kubectl.get(NAMESPACE, "confmancluster", CLUSTER)?;
+    let version = cluster.and_then(|cluster| cluster["status"]["clusterVersion"].as_u64());
+    version.context("the status has no cluster version")
 }
 
 fn upgrade_operator_and_nodes(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let before = reader_stats(demo)?;
     let old = pod_uids(demo, 3)?;
+    let version = cluster_version(demo)?;
     upgrade_operator(demo)?;
+    await_members(demo, 3)?;
+    test_installation(demo)?;
     let kept = pod_uids(demo, 3)?;
     anyhow::ensure!(kept == old, "a node restarted because the operator was upgraded");
     let next = node_image(demo)?;
@@ -200,6 +188,8 @@ fn upgrade_operator_and_nodes(demo: &mut DemoContext<'_>) -> anyhow::Result<Stri
     let new = pod_uids(demo, 3)?;
     let is_replaced = old.iter().zip(&new).all(|(old, new)| old != new);
     anyhow::ensure!(is_replaced, "a pod was not replaced");
+    let is_kept = cluster_version(demo)? == version;
+    anyhow::ensure!(is_kept, "the cluster version rose within the rollback window");
     let reads = reader_stats(demo)?.successful_reads_since(&before)?;
     Ok(format!("every node runs {next}; all {reads} reads succeeded"))
 }

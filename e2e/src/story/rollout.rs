@@ -20,9 +20,6 @@ const SERVICE_MANIFEST: &str = "e2e/src/story/checkout.yaml";
 const MAX_UNDO_TIME: Duration = Duration::from_mins(1);
 
 pub(super) fn crash_canary(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    if demo.runs_first_release() {
-        return Ok("skipped: release 0.1.0 has no rollouts".to_owned());
-    }
     deploy(demo)?;
     let before = main_stage_version(demo)?;
     // A `ConfigSet` from an earlier run has drifted, and applying it unchanged would create no request.
@@ -87,13 +84,7 @@ pub(super) fn await_all_stages(demo: &DemoContext<'_>, kind: &str, name: &str) -
 }
 
 pub(super) fn deploy(demo: &DemoContext<'_>) -> anyhow::Result<()> {
-    let mut replacements = demo.replacements.clone();
-    if matches!(&demo.released, Some((release, _)) if release.version == "0.2.0") {
-        // That release's CRD has no such field.
-        replacements.push(("        bake: 5s\n".to_owned(), String::new()));
-    }
-    let manifest = images::copy_manifest(SERVICE_MANIFEST, &demo.dir, &replacements)?;
-    demo.apply(&manifest)?;
+    demo.apply(&demo.prepare_manifest(SERVICE_MANIFEST)?)?;
     await_new_namespace(demo, CHECKOUT)?;
     for name in [CANARY, CHECKOUT] {
         demo.await_condition("deployment", name, "Available")?;

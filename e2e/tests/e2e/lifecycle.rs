@@ -1,5 +1,5 @@
 //! The lifecycle test on real pods: runs the demo on a release, then an upgrade, a leader crash, a lost volume and a
-//! full restore. `make lifecycle` runs it for each release.
+//! full restore. A release below the floor gets a cold start instead. `make lifecycle` runs both.
 
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
@@ -13,7 +13,6 @@ fn cluster_survives_upgrade_failures_and_restore() -> anyhow::Result<()> {
     let name = format!("confman-life-{}", std::process::id());
     let origin = Origin::from_environment()?;
     Kubernetes::with_temporary_cluster(&Console::default(), &name, origin, |console, kubernetes| {
-        let mut demo = story::run_demo_on_release(console, kubernetes, released)?;
-        demo.run_steps(story::LIFECYCLE_STEPS)
+        story::run_lifecycle(console, kubernetes, released)
     })
 }
