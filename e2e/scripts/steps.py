@@ -2,7 +2,7 @@
 """Runs the steps of the lints and tests, stops those that hang, and reports how long each one took.
 
 Results are appended to the file that CONFMAN_STEP_RESULTS names. With CONFMAN_SKIP_PASSED=true, a step that has passed
-there is not run again.
+there is not run again, and one in which only some Rust tests failed gets their names in CONFMAN_ONLY_TESTS.
 """
 
 from __future__ import annotations
@@ -17,12 +17,15 @@ import subprocess
 import sys
 import tempfile
 import time
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 # Rust's test harness names a test once it has run for a minute, and again when it ends.
 SLOW_TEST = re.compile(r"test (\S+) has been running for over (\d+) seconds")
 ENDED_TEST = re.compile(r"test (\S+)(?: - should panic)? \.\.\. ")
+STARTED_BINARY = re.compile(r"^running \d+ tests?$", re.MULTILINE)
+ENDED_BINARY = re.compile(r"^test result: \w+\. (\d+) passed", re.MULTILINE)
+FAILED_TESTS = re.compile(r"^failures:\n((?:    \S+\n)+)\ntest result: FAILED", re.MULTILINE)
 TEST_TIMEOUT = int(os.environ.get("CONFMAN_TEST_TIMEOUT") or 900)
 STEP_TIMEOUT = int(os.environ.get("CONFMAN_STEP_TIMEOUT") or 3600)
 # A step that calls this program itself must not see these.
@@ -38,6 +41,7 @@ class Result:
     has_passed: bool
     seconds: float
     cpu_seconds: float
+    failed_tests: list[str] = field(default_factory=list)
 
 
 def read_results() -> dict[str, Result]:
@@ -52,14 +56,22 @@ def record(result: Result) -> None:
         file.write(json.dumps(asdict(result)) + "\n")
 
 
+def find_failed_tests(output: str) -> list[str]:
+    """Returns the Rust tests that failed, or none if a test binary ended early and so did not run all of its tests."""
+    if len(STARTED_BINARY.findall(output)) != len(ENDED_BINARY.findall(output)):
+        return []
+    return [name for names in FAILED_TESTS.findall(output) for name in names.split()]
+
+
 class Step:
     """A running command. Its output is printed in one piece when it ends, unless it is a setup step."""
 
-    def __init__(self, name: str, command: str, log: Path, is_setup: bool) -> None:
+    def __init__(self, name: str, command: str, log: Path, is_setup: bool, only_tests: list[str]) -> None:
         self.name = name
         self.command = command
         self.log = log
         self.is_setup = is_setup
+        self.only_tests = only_tests
         self.started_at = time.monotonic()
         self.stopped_at: float | None = None
         self.errors: list[str] = []
@@ -71,6 +83,7 @@ class Step:
         with log.open("ab") as output:
             self.process = subprocess.Popen(
                 ["bash", "-c", command],
+                env={**os.environ, "CONFMAN_ONLY_TESTS": " ".join(only_tests)},
                 stdin=subprocess.DEVNULL,
                 stdout=None if is_setup else output,
                 stderr=subprocess.STDOUT,
@@ -120,8 +133,14 @@ class Step:
             time.sleep(max(0, self.stopped_at + GRACE_SECONDS - now))
             self.send_signal(signal.SIGKILL)
         self.process.returncode = os.waitstatus_to_exitcode(status)
+
+        output = self.log.read_text(errors="replace")
+        passed_tests = sum(map(int, ENDED_BINARY.findall(output)))
+        if self.process.returncode == 0 and passed_tests < len(self.only_tests):
+            self.errors.append("a test that had failed no longer exists; the next rerun runs the whole step")
         has_passed = self.process.returncode == 0 and not self.errors
-        result = Result(self.name, has_passed, now - self.started_at, usage.ru_utime + usage.ru_stime)
+        failed_tests = [] if has_passed or self.errors else find_failed_tests(output)
+        result = Result(self.name, has_passed, now - self.started_at, usage.ru_utime + usage.ru_stime, failed_tests)
         self.print_output(result)
         return result
 
@@ -138,7 +157,8 @@ class Step:
 
 def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool) -> bool:
     """Runs `steps` in order, `jobs` at a time, and returns whether all passed. A failure stops none of the others."""
-    passed_before = {name for name, result in read_results().items() if result.has_passed and SKIP_PASSED}
+    earlier = read_results() if SKIP_PASSED else {}
+    passed_before = {name for name, result in earlier.items() if result.has_passed}
     waiting = [(name, command) for name, command in steps if is_setup or name not in passed_before]
     running: list[Step] = []
     have_all_passed = True
@@ -147,7 +167,8 @@ def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool) -> bool:
             while waiting or running:
                 while waiting and len(running) < jobs:
                     name, command = waiting.pop(0)
-                    running.append(Step(name, command, Path(logs, str(len(waiting))), is_setup))
+                    only_tests = earlier[name].failed_tests if name in earlier else []
+                    running.append(Step(name, command, Path(logs, str(len(waiting))), is_setup, only_tests))
                 time.sleep(POLL_SECONDS)
                 for step in running.copy():
                     if result := step.poll():

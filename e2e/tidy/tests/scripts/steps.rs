@@ -58,3 +58,23 @@ fn silent_step_times_out() {
     let output = checkout("silent").run("CONFMAN_STEP_TIMEOUT=1 e2e/scripts/steps.py silent 'sleep 600'", 1);
     assert_contains(&output, "error: step silent timed out after 1 s");
 }
+
+#[test]
+fn rerun_runs_only_failed_tests_if_the_suite_ran_to_its_end() {
+    let checkout = checkout("failed-tests");
+    let rerun = |output: &str, status| {
+        checkout.write("output", output);
+        let step = format!("'echo only=$CONFMAN_ONLY_TESTS >seen; cat output; exit {status}'");
+        let settings = "CONFMAN_STEP_RESULTS=results CONFMAN_SKIP_PASSED=true";
+        checkout.run(&format!("{settings} e2e/scripts/steps.py suite {step} || true"), 0);
+        checkout.read("seen")
+    };
+    let failed = "running 3 tests\n\nfailures:\n    a::b\n    c\n\ntest result: FAILED. 1 passed; 2 failed\n";
+    let crashed = format!("{failed}running 9 tests\n");
+    let renamed = "running 1 test\n\ntest result: ok. 1 passed; 0 failed\n";
+
+    assert_eq!(rerun(&crashed, 1), "only=\n");
+    assert_eq!(rerun(failed, 1), "only=\n");
+    assert_eq!(rerun(renamed, 0), "only=a::b c\n");
+    assert_eq!(rerun(failed, 1), "only=\n");
+}
