@@ -5,7 +5,7 @@ use super::caller::Caller;
 use super::context::{ApplyError, ApplyResult, Context};
 use super::inheritance::effect_of_request;
 use super::journal::Journal;
-use super::workflow::publication::{Publication, Publisher, publish_request};
+use super::workflow::publication::publish_automatically;
 use super::{StateUpdate, Transition, commands, to_transition};
 use crate::access::Role;
 use crate::ids::{LogPosition, NamespacePath, Timestamp};
@@ -76,17 +76,16 @@ fn publish_unreviewed<V: StateView>(
 ) -> ApplyResult<StateUpdate, V> {
     let lineage = context.existing_lineage(&request.namespace)?;
     let effect = effect_of_request(context, &request, &lineage, verdict)?;
-    let publisher = request.requested_by.clone();
-    let publication = Publication {
-        request: &mut request,
-        lineage: &lineage,
-        publisher: Publisher::LastApprover(&publisher),
-        approvers: Vec::new(),
-        verdict,
-        effect: effect.as_ref(),
-    };
     let mut journal = Journal::new(context);
-    publish_request(context, &mut journal, publication)?;
+    publish_automatically(
+        context,
+        &mut journal,
+        &mut request,
+        &lineage,
+        Vec::new(),
+        verdict,
+        effect.as_ref(),
+    )?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

@@ -189,6 +189,16 @@ impl ScenarioRunner {
         }
     }
 
+    /// Executes `steps`, separated by `; `, and returns the result of the last. None before it may be refused.
+    pub(crate) fn play(&mut self, steps: &str) -> String {
+        let mut result = String::new();
+        for step in steps.split("; ") {
+            assert!(!result.starts_with("refused"), "before {step}: {result}");
+            result = self.execute_line(step);
+        }
+        result
+    }
+
     pub(crate) fn execute_line(&mut self, line: &str) -> String {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {

@@ -27,16 +27,10 @@ use crate::scenario::ScenarioRunner;
 fn before_and_after<T>(feature: Feature, history: impl Fn(&mut ScenarioRunner) -> T) -> [T; 2] {
     [feature.version() - 1, feature.version()].map(|version| {
         let mut runner = ScenarioRunner::at_version(version);
-        play(&mut runner, "operator initialises c1 admins=root,ruth unreviewed");
-        play(&mut runner, "root makes /p editor=ada publisher=bob");
+        runner.play("operator initialises c1 admins=root,ruth unreviewed");
+        runner.play("root makes /p editor=ada publisher=bob");
         history(&mut runner)
     })
-}
-
-/// Returns the result of the last step.
-fn play(runner: &mut ScenarioRunner, steps: &str) -> String {
-    let results: Vec<String> = steps.split("; ").map(|step| runner.execute_line(step)).collect();
-    results.last().expect("a step").clone()
 }
 
 fn settings_with(world: &World, label: &str, text: String) -> NamespaceSettings {
@@ -104,10 +98,7 @@ fn version_one_has_lower_limits_for_schemas_and_groups() {
 #[test]
 fn rollout_label_withholds_nothing_before_staged_reads() {
     let has_ledger = before_and_after(Feature::StagedReads, |runner| {
-        play(
-            runner,
-            "root makes /p editor=ada publisher=bob rollout; bob writes /p/rate",
-        );
+        runner.play("root makes /p editor=ada publisher=bob rollout; bob writes /p/rate");
         runner.world.namespace("/p").expect("a namespace").rollout.is_some()
     });
     assert_eq!(has_ledger, [false, true]);
@@ -117,7 +108,7 @@ fn rollout_label_withholds_nothing_before_staged_reads() {
 fn blocked_bake_can_be_aborted_late_with_one_rollout() {
     let results = before_and_after(Feature::OneRollout, |runner| {
         add_stage(&mut runner.world, &json!({"name": "canary", "readers": ["key:canary"]}));
-        play(runner, "bob writes /p/rate; operator starts /p; operator advances /p");
+        runner.play("bob writes /p/rate; operator starts /p; operator advances /p");
         report(&mut runner.world, false, Some("no pod is ready"));
         runner.world.now = seconds(9000);
         result_label(&runner.world.apply(Command::DecideRollout(DecideRollout {
@@ -138,7 +129,7 @@ fn soaked_manual_stage_is_audited_with_rollout_waits() {
     let events = before_and_after(Feature::RolloutWaits, |runner| {
         let stage = json!({"name": "canary", "readers": ["key:canary"], "isManual": true});
         add_stage(&mut runner.world, &stage);
-        play(runner, "bob writes /p/rate; operator starts /p");
+        runner.play("bob writes /p/rate; operator starts /p");
         report(&mut runner.world, true, None);
         runner.world.last_events()
     });
@@ -148,7 +139,7 @@ fn soaked_manual_stage_is_audited_with_rollout_waits() {
 #[test]
 fn publication_has_the_last_approvers_address_with_publisher_address() {
     let addresses = before_and_after(Feature::PublisherAddress, |runner| {
-        play(runner, "ada asks /p/rate");
+        runner.play("ada asks /p/rate");
         let world = &mut runner.world;
         let id = world.state.requests().last().expect("a request").id.to_string();
         let bob = Actor {
@@ -169,18 +160,15 @@ fn erasure_waits_for_the_operators_own_rollout_with_erasure_places() {
     let results = [4, 5].map(|version| {
         // Only a namespace from before version 5 has such a rollout.
         let mut runner = ScenarioRunner::at_version(4);
-        play(&mut runner, "operator initialises c1 admins=root,ruth unreviewed");
-        play(
-            &mut runner,
-            "root makes /p; root writes /p/rate value=1; root writes /p/rate value=2",
-        );
+        runner.play("operator initialises c1 admins=root,ruth unreviewed");
+        runner.play("root makes /p; root writes /p/rate value=1; root writes /p/rate value=2");
         let stage = json!({"name": "canary", "configMap": "canary", "health": {"workloads": ["Deployment web"]}});
         let label = json!({"rollouts": {"web": {"stages": [stage]}}}).to_string();
         let settings = settings_with(&runner.world, SAFEGUARDS_LABEL, label);
         let declaration = runner.world.declaration_with_settings("root", "/p", "p", settings);
         runner.world.apply_declaration(&declaration).expect("an adoption");
         runner.world.raise_version(version);
-        play(&mut runner, "root erases /p version=/p/rate@1")
+        runner.play("root erases /p version=/p/rate@1")
     });
     assert_eq!(results, ["pending [request.submitted]", "refused ValueInUse"]);
 }
@@ -188,11 +176,8 @@ fn erasure_waits_for_the_operators_own_rollout_with_erasure_places() {
 #[test]
 fn erasure_reaches_an_old_description_with_erased_descriptions() {
     let results = before_and_after(Feature::ErasedDescriptions, |runner| {
-        play(
-            runner,
-            "bob writes /p/rate; root describes /p/rate text=hunter2; root describes /p/rate text=limit",
-        );
-        play(runner, "root erases /p event=entry.described")
+        runner.play("bob writes /p/rate; root describes /p/rate text=hunter2; root describes /p/rate text=limit");
+        runner.play("root erases /p event=entry.described")
     });
     assert_eq!(results, ["refused InvalidField", "pending [request.submitted]"]);
 }
@@ -200,16 +185,13 @@ fn erasure_reaches_an_old_description_with_erased_descriptions() {
 #[test]
 fn deploy_is_tested_on_a_temporary_value_with_deploy_trials() {
     let results = before_and_after(Feature::DeployTrials, |runner| {
-        play(runner, "bob writes /p/web¦port value=1");
+        runner.play("bob writes /p/web¦port value=1");
         let settings = settings_with(&runner.world, DEPLOYS_LABEL, FOLDER.to_owned());
         let accepted = runner
             .world
             .apply_seconded(put_namespace_command("root", "/p", settings));
         accepted.expect("deploys are accepted");
-        play(
-            runner,
-            "ada asks /p/web¦port value=2 expires=1h called=t; bob approves t http",
-        );
+        runner.play("ada asks /p/web¦port value=2 expires=1h called=t; bob approves t http");
         let health = json!({"workloads": ["Deployment web"]});
         let stage = json!({"name": "canary", "pods": {"number": 1}, "restart": true, "health": health});
         add_stage(&mut runner.world, &stage);
@@ -230,7 +212,7 @@ fn deploy_is_tested_on_a_temporary_value_with_deploy_trials() {
 fn more_than_256_namespaces_get_paths_with_many_delegations() {
     let results = before_and_after(Feature::ManyDelegations, |runner| {
         let delegations: Vec<String> = (0..257).map(|team| format!("team-{team}:/p")).collect();
-        play(runner, &format!("root governs c1 delegating={}", delegations.join(",")))
+        runner.play(&format!("root governs c1 delegating={}", delegations.join(",")))
     });
     assert!(
         results[0].contains("InvalidField") && !results[1].contains("refused"),

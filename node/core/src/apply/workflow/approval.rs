@@ -18,7 +18,7 @@ use crate::verdict::Verdict;
 
 use super::decide::{ApprovalTally, supersede_approved, tally_approvals};
 use super::machine_review::record_passed_rules;
-use super::publication::{Publication, Publisher, publish_request};
+use super::publication::publish_automatically;
 use super::teams::age_of_reading;
 
 /// A request whose base is unchanged, after its new approvals were added and counted.
@@ -74,16 +74,7 @@ pub(crate) fn advance_request<V: StateView>(
     }
     if is_ready && !request.is_held {
         let approvers = tally.approvals.approvers;
-        let publisher = approvers.last().unwrap_or(&request.requested_by).clone();
-        let publication = Publication {
-            request: &mut request,
-            lineage,
-            publisher: Publisher::LastApprover(&publisher),
-            approvers,
-            verdict,
-            effect,
-        };
-        publish_request(context, &mut journal, publication)?;
+        publish_automatically(context, &mut journal, &mut request, lineage, approvers, verdict, effect)?;
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))

@@ -122,6 +122,28 @@ pub(crate) fn publish_request<V: StateView>(
     }
 }
 
+/// Publishes `request` in the name of the last of its `approvers`, or of its requester if it needed none.
+pub(crate) fn publish_automatically<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    request: &mut PublishRequest,
+    lineage: &Lineage,
+    approvers: Vec<Principal>,
+    verdict: Option<&Verdict>,
+    effect: Option<&Effect>,
+) -> ApplyResult<(), V> {
+    let publisher = approvers.last().unwrap_or(&request.requested_by).clone();
+    let publication = Publication {
+        request,
+        lineage,
+        publisher: Publisher::LastApprover(&publisher),
+        approvers,
+        verdict,
+        effect,
+    };
+    publish_request(context, journal, publication)
+}
+
 /// Publishes every key of the request in this one log entry, or none of them.
 fn publish_keys<V: StateView>(
     context: &Context<'_, V>,

@@ -17,7 +17,7 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::inheritance::{effect_of_request, is_frozen};
 use crate::apply::journal::Journal;
 use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede_approved};
-use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
+use crate::apply::workflow::publication::publish_automatically;
 use crate::apply::workflow::reopening::reopen_if_unapproved;
 use crate::cluster_version::Feature;
 use crate::namespace::{effective_workflow, iter_lineage};
@@ -116,17 +116,8 @@ fn publish_if_due<V: StateView>(
     }
 
     let approvers = require_approvals(context, &mut request, lineage, effect)?;
-    let publisher = approvers.last().unwrap_or(&request.requested_by).clone();
     let mut journal = Journal::new(context);
-    let publication = Publication {
-        request: &mut request,
-        lineage,
-        publisher: Publisher::LastApprover(&publisher),
-        approvers,
-        verdict,
-        effect,
-    };
-    publish_request(context, &mut journal, publication)?;
+    publish_automatically(context, &mut journal, &mut request, lineage, approvers, verdict, effect)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
