@@ -7,11 +7,11 @@
 mod cut_off;
 pub mod extract;
 mod first_read;
+mod floor;
 mod gauges;
 pub(crate) mod middleware;
 mod namesakes;
 mod nested_keys;
-mod released_clients;
 mod request_names;
 pub mod response;
 pub(crate) mod router;

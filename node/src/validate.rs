@@ -13,6 +13,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use confman_core::backlog;
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::idempotency::Idempotency;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
 use confman_core::namespace::SchemaBinding;
@@ -108,12 +109,17 @@ impl Validator {
         &self.secrets
     }
 
-    /// Rejects a command that needs a newer cluster version, because some member may not be able to decode it.
+    /// Rejects a command that needs a newer cluster version, because some member may not be able to decode it. Below
+    /// the floor, that is every command but the one that raises the version.
     pub(crate) fn check_cluster_version(&self, command: &Command) -> Result<(), Rejection> {
         let needed = command.min_cluster_version();
-        let version = self.state.cluster_version();
-        // Bootstrap has already checked the version that every member supports.
-        if needed <= version || (matches!(command, Command::InitialiseCluster(_)) && self.state.cluster().is_none()) {
+        let version = match (self.state.cluster(), command) {
+            (Some(cluster), _) => cluster.version,
+            // Bootstrap has already checked the version that every member supports.
+            (None, Command::InitialiseCluster(_)) => needed,
+            (None, _) => MIN_SERVING_VERSION,
+        };
+        if needed <= version {
             return Ok(());
         }
         Err(Rejection::NewerClusterVersion { needed, version })

@@ -104,7 +104,7 @@ problem_types! {
     IssuerUnavailable = "issuer-unavailable", 503, "The issuer of the token cannot be reached";
     /// No leader was available before the request's deadline; nothing was written.
     NoLeader = "no-leader", 503, "The cluster has no leader";
-    /// The cluster is not bootstrapped.
+    /// The cluster is not bootstrapped, or its cluster version has not reached the lowest that this release serves.
     NotInitialised = "not-initialised", 503, "The cluster is not initialised";
     /// Too many requests at once; nothing was written.
     Overloaded = "overloaded", 503, "The node is overloaded";

@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use crate::access::Action;
-use crate::cluster_version::Feature;
 use crate::idempotency::Idempotency;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, is_authorized};
@@ -79,11 +78,11 @@ pub fn find_refusal<V: Snapshot>(
         .map(|sent| view.idempotency(sent.key))
         .transpose()?
         .flatten();
-    if is_stranger || first_attempt.is_some() || !cluster.has(Feature::BacklogLimits) {
+    if is_stranger || first_attempt.is_some() {
         return Ok(None);
     }
 
-    // Released clients know this kind of rejection, and the operator keeps trying after it.
+    // The operator keeps trying after this kind of rejection.
     Ok(Some(Rejection::RolloutRefused { detail }))
 }
 

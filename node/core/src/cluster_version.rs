@@ -1,10 +1,14 @@
 //! Names the rules that came with each cluster version.
 //!
 //! Old log entries must replay to the same state, so code asks `has(Feature::…)` before it applies a newer rule. The
-//! older rule stays in a function or module called `legacy`.
+//! older rule stays in a function or module called `legacy`, if only replay runs it.
 
 #[cfg(test)]
 mod tests;
+
+/// The lowest cluster version at which this release serves. Below it, nodes only replay their logs and raise the
+/// version, so nothing but apply needs to know the older rules.
+pub const MIN_SERVING_VERSION: u16 = 9;
 
 /// A set of commands or rules that applies from one cluster version on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,8 +26,6 @@ pub enum Feature {
     EffectiveViews,
     /// There are approver rules, forges and approvals through pull requests.
     ReviewRules,
-    /// Requests have comments, and a draft can be a deletion or have an expected version.
-    Collaboration,
     /// Releasing a claim also withdraws the governance request of its object.
     ReleaseWithdraws,
     /// Settings change field by field, and deleting or recreating a namespace needs what the direct change would need.
@@ -57,8 +59,6 @@ pub enum Feature {
     OneRollout,
     /// An erasure can name single places, and waits for rollouts that keep snapshots of their own.
     ErasurePlaces,
-    /// A client certificate with a SPIFFE ID is a machine.
-    SpiffeMachines,
     /// A stored schema can belong to a team under `/teams`, and can be deleted.
     TeamSchemas,
     /// A schema binding records its [`BindingVersion`], and the schema sees inside text through its content keywords.
@@ -81,8 +81,6 @@ pub enum Feature {
     LastingFailures,
     /// A change that a temporary one hides does not finish its bake, and can be aborted or undone.
     HiddenChanges,
-    /// The leader limits the queued changes, temporary values and standby changes of a namespace.
-    BacklogLimits,
     /// Activating a standby change again extends its activation, which no direct write or `final` key can end.
     OneActivation,
     /// A folder's handover changes nothing that a rollout or a temporary change serves.
@@ -93,8 +91,6 @@ pub enum Feature {
     TimeResets,
     /// A schema applies to the settings inside Spring files, and the `contentSchema` of such a file to every spelling.
     SpringSettings,
-    /// `workflow.warnings: deny` also refuses text that common parsers refuse.
-    PortableText,
     /// The operator can publish the deploys of a `ConfigMap` without review.
     Deploys,
     /// The automatic undo of a change outlasts its undo window until a rollout has tested it.
@@ -102,8 +98,6 @@ pub enum Feature {
     /// A change is a set of edits at places, approver rules compare with the last good value, and only its own delivery
     /// clears the failure of a version.
     Places,
-    /// A revert records which request it takes back.
-    RecordedReverts,
     /// A request needs no approval under `minApprovers: 0`, and a new cluster can have an owner. A new namespace's
     /// looser workflow waits in a governance request, and the ARN of a trusted AWS session counts as a person.
     UnreviewedRequests,
@@ -127,12 +121,8 @@ pub enum Feature {
     DeployFloors,
     /// A new namespace that inherits accepted deploys can start with `protectInherited: false`, so that it never blocks them.
     UnprotectedChildren,
-    /// A deploy without a canary is accepted at once only for the users of its `ConfigMap`.
-    StagedDeploys,
     /// A `PublishRequest` cannot delete a key that its namespace has never had.
     UnknownDeletions,
-    /// The nodes record which keys each `ConfigSet` manages.
-    ManagedKeys,
     /// In an object's `onBehalfOf`, a role subject such as `user:dan` names that person.
     CoAuthorSubjects,
     /// One row lists consecutive events of an ancestor in the audit view of a descendant.
@@ -152,7 +142,7 @@ impl Feature {
     pub const fn version(self) -> u16 {
         match self {
             Self::SchemaReferences | Self::IdentityPresets | Self::RetiredStampKeys => 2,
-            Self::Safeguards | Self::EffectiveViews | Self::ReviewRules | Self::Collaboration => 3,
+            Self::Safeguards | Self::EffectiveViews | Self::ReviewRules => 3,
 
             Self::ReleaseWithdraws
             | Self::ComposableSettings
@@ -173,7 +163,6 @@ impl Feature {
             | Self::RolloutWaits
             | Self::MachineReviews
             | Self::FolderOwners
-            | Self::SpiffeMachines
             | Self::TeamSchemas
             | Self::SchemaContent
             | Self::SchemaSpellings
@@ -182,15 +171,13 @@ impl Feature {
             Self::AdoptedConfigMaps
             | Self::LastingFailures
             | Self::HiddenChanges
-            | Self::BacklogLimits
             | Self::OneActivation
             | Self::SettledHandover
             | Self::TimeResets
             | Self::SpringSettings
-            | Self::PortableText
             | Self::ErasedDescriptions => 6,
 
-            Self::Deploys | Self::LateUndo | Self::Places | Self::RecordedReverts | Self::UnreviewedRequests => 7,
+            Self::Deploys | Self::LateUndo | Self::Places | Self::UnreviewedRequests => 7,
 
             Self::InstantRollbackRequests
             | Self::LateParents
@@ -200,11 +187,9 @@ impl Feature {
             | Self::ProvenAdmins
             | Self::UnreviewedAuthors
             | Self::DeployFloors
-            | Self::UnprotectedChildren
-            | Self::StagedDeploys => 8,
+            | Self::UnprotectedChildren => 8,
 
             Self::UnknownDeletions
-            | Self::ManagedKeys
             | Self::CoAuthorSubjects
             | Self::InheritedRuns
             | Self::ManyDelegations
@@ -237,10 +222,3 @@ impl BindingVersion {
         self.0.is_some_and(|version| feature.is_in(version))
     }
 }
-
-pub const EFFECTIVE_VIEWS_VERSION: u16 = Feature::EffectiveViews.version();
-pub const COMPOSABLE_SETTINGS_VERSION: u16 = Feature::ComposableSettings.version();
-pub const CURRENT_RULES_VERSION: u16 = Feature::CurrentRules.version();
-pub const STAGED_READS_VERSION: u16 = Feature::StagedReads.version();
-pub const CONTRIBUTION_VERSION: u16 = Feature::Contribution.version();
-pub const UNREVIEWED_AUTHORS_VERSION: u16 = Feature::UnreviewedAuthors.version();

@@ -127,10 +127,6 @@ impl ErasureTarget {
         matches!(self, Self::Place { .. })
     }
 
-    pub(crate) const fn is_place_in_settings(&self) -> bool {
-        matches!(self, Self::Place { row, part } if part.is_in_settings() || matches!(row, RowId::Settings(..)))
-    }
-
     pub(crate) fn describe(&self) -> StoredText {
         match self {
             Self::Version {

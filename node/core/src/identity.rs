@@ -278,7 +278,7 @@ impl Identity {
     }
 
     /// The cluster version that these settings need.
-    pub fn min_cluster_version(&self) -> u16 {
+    pub(crate) fn min_cluster_version(&self) -> u16 {
         let needs_version_2 = |issuer: &Issuer| {
             issuer.subjects == IssuerSubjects::Machines
                 || issuer.require_email_verified.is_some()

@@ -227,18 +227,6 @@ impl ConfigKey {
         nested::to_shown(&self.0)
     }
 
-    /// The minimum cluster version that can store this key. Version 1 allows only
-    /// `[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?`.
-    pub fn min_cluster_version(&self) -> u16 {
-        let edge = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
-        let inner = |byte: u8| edge(byte) || matches!(byte, b'.' | b'-');
-        if matches_label_format(&self.0, edge, inner) {
-            1
-        } else {
-            2
-        }
-    }
-
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -27,7 +27,7 @@ use crate::ids::{NamespacePath, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::review_rules::{PullRequestSource, ReviewRules};
 use crate::rollout_settings::{RolloutSettings, RolloutSettingsCache, SAFEGUARDS_LABEL};
-use crate::webhook::{WebhookEvent, WebhookTarget};
+use crate::webhook::WebhookTarget;
 
 pub use self::document::SettingsDocument;
 pub use self::fields::SettingsField;
@@ -73,7 +73,7 @@ impl HistoryRetention {
     pub(crate) const MIN_VERSIONS: u32 = 2;
 
     /// The minimum cluster version that supports the fields in use.
-    pub const fn min_cluster_version(self) -> u16 {
+    pub(crate) const fn min_cluster_version(self) -> u16 {
         let Self {
             all_copies,
             // Every cluster version has these.
@@ -189,26 +189,6 @@ impl Governance {
         }
     }
 
-    /// The minimum cluster version that supports the fields in use.
-    pub fn min_cluster_version(&self) -> u16 {
-        let Self {
-            workflow,
-            review_rules,
-            history_retention,
-            freeze,
-            // Every cluster version has these.
-            owner: _,
-            inherit: _,
-            roles: _,
-            schema: _,
-            goes_with_object: _,
-        } = self;
-        let others = std::iter::once(review_rules.min_cluster_version())
-            .chain(workflow.map(Workflow::min_cluster_version))
-            .chain(history_retention.map(HistoryRetention::min_cluster_version));
-        others.fold(1 + u16::from(freeze.is_some()), u16::max)
-    }
-
     /// The stored schema that `self` binds and `before` did not. The user who binds it must be allowed to read it,
     /// because violation messages quote it. An existing binding is not checked again.
     pub fn newly_bound_schema(&self, before: Option<&Self>) -> Option<&SchemaReference> {
@@ -237,30 +217,6 @@ impl NamespaceSettings {
     pub(crate) const MAX_LABELS: usize = 64;
     pub(crate) const MAX_LABEL_NAME_BYTES: usize = 63;
     pub(crate) const MAX_LABEL_VALUE_BYTES: usize = 256;
-
-    /// The minimum cluster version that supports the fields in use.
-    pub fn min_cluster_version(&self) -> u16 {
-        let Self {
-            webhooks,
-            governance,
-            labels,
-            rollout_settings_cache: _,
-            // Every cluster version has these.
-            display_name: _,
-            description: _,
-        } = self;
-        let has_values = webhooks.iter().any(|target| target.values.is_some());
-        let mut events = webhooks.iter().flat_map(|target| &target.events);
-        let has_comments = events.any(|event| *event == WebhookEvent::Commented);
-        let features = [
-            self.rollout_settings().rollout.map(|rules| rules.min_cluster_version()),
-            labels.contains_key(DEPLOYS_LABEL).then_some(Feature::Deploys.version()),
-            has_values.then_some(Feature::EffectiveViews.version()),
-            has_comments.then_some(Feature::Collaboration.version()),
-        ];
-        let features = features.into_iter().flatten();
-        features.fold(governance.min_cluster_version(), u16::max)
-    }
 
     /// These settings as they are understood before cluster version 4, where an omitted `requireApproval` is true and an
     /// omitted `minApprovers` is 1.

@@ -6,14 +6,15 @@
 use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
-use crate::cluster_version::Feature;
+use crate::cluster::FIRST_VERSION;
+use crate::cluster_version::MIN_SERVING_VERSION;
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::managed_keys::ManagedKeys;
 use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
-use crate::sweep::{ErasureTarget, Sweep};
+use crate::sweep::Sweep;
 use crate::verdict::Verdict;
 use crate::webhook::DeliveryResult;
 
@@ -145,53 +146,16 @@ pub enum Command {
 }
 
 impl Command {
-    /// The minimum cluster version for this command and the fields that it uses. Older members could not apply it, so
-    /// it is rejected until the cluster has that version.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "few commands have newer fields")]
+    /// The cluster version below which no node proposes this command, because a member could not apply it.
     pub fn min_cluster_version(&self) -> u16 {
-        let fields_version = match self {
-            Self::InitialiseCluster(command) => command.starting_cluster_version(),
-            Self::SubmitRequest(SubmitRequest { spec, .. }) | Self::OpenRequest(OpenRequest { spec, .. }) => {
-                spec.min_cluster_version()
-            }
-            Self::PutDraft(draft) if draft.is_deletion || draft.expected_version.is_some() => {
-                Feature::Collaboration.version()
-            }
-            Self::PutEntry(PutEntry { key, .. })
-            | Self::DeleteEntry(DeleteEntry { key, .. })
-            | Self::PutDraft(PutDraft { key, .. })
-            | Self::DeleteDraft(DeleteDraft { key, .. })
-            | Self::RollBackEntry(RollBackEntry { key, .. })
-            | Self::DescribeEntry(UpdateEntryMetadata { key, .. })
-            | Self::NoteRotation(MarkRotationDue { key, .. }) => key.min_cluster_version(),
-            Self::DeclareNamespace(DeclareNamespace { settings, .. })
-            | Self::PutNamespace(PutNamespace { settings, .. }) => settings.min_cluster_version(),
-            Self::VerifyPullRequests(command)
-                if command.directory.is_some() || command.pull_requests.iter().any(|it| it.is_by_content) =>
-            {
-                Feature::Contribution.version()
-            }
-            Self::ReportPullRequestCheck(command) if command.writers.is_some() => Feature::Contribution.version(),
-            Self::DecideRollout(command) if command.request_id.is_some() => Feature::UnsettledChanges.version(),
-            Self::RequestErasure(command) if command.targets.iter().any(ErasureTarget::is_place_in_settings) => {
-                Feature::ErasedDescriptions.version()
-            }
-            Self::RequestErasure(command) if command.targets.iter().any(ErasureTarget::is_place) => {
-                Feature::ErasurePlaces.version()
-            }
-            Self::SetIdentity(command) => command.identity.min_cluster_version(),
-            Self::GovernCluster(command) if command.is_immediate => Feature::ProvenAdmins.version(),
-            Self::GovernCluster(command) => command.governance.identity.min_cluster_version(),
-            _ => 1,
-        };
-        fields_version.max(self.introduced_in_version())
-    }
-
-    /// The cluster version that introduced this kind of command.
-    pub(crate) const fn introduced_in_version(&self) -> u16 {
         match self {
-            Self::InitialiseCluster(_)
-            | Self::SetIdentity(_)
+            Self::RaiseClusterVersion(_) => FIRST_VERSION,
+            Self::InitialiseCluster(command) => command.starting_cluster_version().max(MIN_SERVING_VERSION),
+            #[cfg(feature = "next-version")]
+            Self::NextPutEntry(_) => crate::cluster::NEWEST_VERSION + 1,
+
+            // No wildcard, so that a new command does not compile until its version is decided.
+            Self::SetIdentity(_)
             | Self::GovernCluster(_)
             | Self::RegisterStampKey(_)
             | Self::DeclareNamespace(_)
@@ -218,29 +182,29 @@ impl Command {
             | Self::NoteRotation(_)
             | Self::RecoverCluster(_)
             | Self::CompareReplicas(_)
-            | Self::RaiseClusterVersion(_) => 1,
-
-            Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
-            Self::PublishWaiting(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
-            Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
-            Self::PublishDeploy(deploy) if deploy.has_other_readers.is_some() => Feature::StagedDeploys.version(),
-            Self::PublishDeploy(_) | Self::WithdrawDeploy(_) => Feature::Deploys.version(),
-            Self::RecordManagedKeys(_) => Feature::ManagedKeys.version(),
-            Self::ResetTime(_) => Feature::TimeResets.version(),
-            Self::DeleteSchema(_) => Feature::TeamSchemas.version(),
-            Self::AddComment(_) => Feature::Collaboration.version(),
-            Self::ActivateStandby(_) => Feature::TemporaryChanges.version(),
-            Self::RequestErasure(_)
+            | Self::RetireStampKey(_)
+            | Self::PublishWaiting(_)
+            | Self::UndoRequest(_)
+            | Self::UndoRollout(_)
+            | Self::VerifyPullRequests(_)
+            | Self::ReportPullRequestCheck(_)
+            | Self::PublishDeploy(_)
+            | Self::WithdrawDeploy(_)
+            | Self::RecordManagedKeys(_)
+            | Self::ResetTime(_)
+            | Self::DeleteSchema(_)
+            | Self::AddComment(_)
+            | Self::ActivateStandby(_)
+            | Self::RequestErasure(_)
             | Self::DecideErasure(_)
             | Self::StartReencryption(_)
             | Self::SweepRows(_)
-            | Self::FinishSweep(_) => Feature::Sweeps.version(),
-            Self::DismissApproval(_) => Feature::CurrentRules.version(),
-            Self::RecoverAdmins(_) => Feature::ComposableSettings.version(),
-            Self::MoveRollout(command) => command.step.feature().version(),
-            Self::DecideRollout(_) | Self::UndoWrite(_) => Feature::StagedReads.version(),
-            #[cfg(feature = "next-version")]
-            Self::NextPutEntry(_) => crate::cluster::NEWEST_VERSION + 1,
+            | Self::FinishSweep(_)
+            | Self::DismissApproval(_)
+            | Self::RecoverAdmins(_)
+            | Self::MoveRollout(_)
+            | Self::DecideRollout(_)
+            | Self::UndoWrite(_) => MIN_SERVING_VERSION,
         }
     }
 

@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Action;
-use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::identity::{Forge, glob_matches, is_spiffe_subject};
 use crate::ids::ConfigKey;
@@ -120,25 +119,6 @@ impl ReviewRules {
 
     pub fn is_empty(&self) -> bool {
         self.approvers.is_empty() && self.pull_requests.is_none()
-    }
-
-    pub(crate) fn min_cluster_version(&self) -> u16 {
-        let Self {
-            approvers,
-            pull_requests,
-        } = self;
-        if approvers.iter().any(|rule| rule.machines) {
-            Feature::MachineReviews.version()
-        } else if pull_requests
-            .as_ref()
-            .is_some_and(|it| it.values_path.is_some() || it.repository_id == 0)
-        {
-            Feature::Contribution.version()
-        } else if self.is_empty() {
-            1
-        } else {
-            Feature::ReviewRules.version()
-        }
     }
 
     /// Rewrites the patterns as keys are stored. It runs before the rules enter the log, since apply refuses a slash at

@@ -22,8 +22,6 @@ use crate::ids::Period;
 use crate::loosening::Loosening;
 use crate::stored_text::{self, StoredText};
 
-/// The cluster version from which the nodes record and govern rollout settings.
-pub const ROLLOUT_SETTINGS_MIN_CLUSTER_VERSION: u16 = 3;
 pub const SAFEGUARDS_LABEL: &str = "confman.io/safeguards";
 pub const MAX_ROLLOUT_SETTINGS_BYTES: usize = 128 * 1024;
 /// The default soak time of a rollout stage. The operator lengthens it for workloads with slow liveness probes.

@@ -39,6 +39,7 @@ use crate::net::serve::connections::ConnectionLimits;
 use crate::node::{ApiKeySource, Node, NodeOptions};
 use crate::raft::RaftTiming;
 use crate::raft::propose::WriteOrigin;
+use crate::raft::upgrade;
 use crate::tasks::watch::WatchLimits;
 use crate::tasks::webhooks;
 use crate::telemetry::spans;
@@ -229,8 +230,10 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
     // After a crash the state lags behind the log, and stale reads would miss the last writes until it catches up.
     app.raft.ensure_linearizable(confman_replication::read::POLICY).await?;
 
-    // Skip an initialised cluster, whose cluster version may not allow the `InitialiseCluster` command below.
     if app.reader.state().cluster().is_some() {
+        // The data may be that of an older release.
+        let raised = tokio::time::timeout(LEADER_TIMEOUT, upgrade::reach_floor(app.reader.state()));
+        raised.await.context("the cluster version was not raised")??;
         return Ok(());
     }
 

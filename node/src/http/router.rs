@@ -1,9 +1,9 @@
 //! Routes every HTTP request, on every port, through the same steps:
 //!
-//! 1. Check the header and connection limits, and take a concurrency slot.
+//! 1. Check the cluster version and the limits of headers and connections, and take a concurrency slot.
 //! 2. Authenticate the caller as the route table requires.
 //! 3. For a long poll, wait for a change.
-//! 4. Run the route's handler, with a timeout and a panic guard, and adapt its response to a released client.
+//! 4. Run the route's handler, with a timeout and a panic guard.
 //! 5. Write the access log, add trace IDs, record metrics, and turn an error into a problem response.
 //!
 //! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths, which
@@ -33,7 +33,6 @@ use super::extract::proof;
 use super::extract::reservation::BodyReservation;
 use super::middleware::observe::RequestObserver;
 use super::middleware::{access_log, login};
-use super::released_clients::Release;
 use super::request_names::ReadableNames;
 use super::response::reply;
 use super::routes::{
@@ -114,7 +113,6 @@ async fn respond(
     let remote = request.extensions().get::<RemoteAddress>().copied();
     // A long poll has its own time limit, in addition to the request timeout.
     let time_limit = limits::REQUEST_TIMEOUT.duration() + poll::extra_timeout(route, &uri);
-    let release = Release::of(request.headers());
     let mut waited = Duration::ZERO;
     let handled = handle(&app, route, observer.trace(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();
@@ -127,10 +125,7 @@ async fn respond(
         Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIMEOUT.format_value())),
     };
     access_log::record(route, uri.path(), remote, &result);
-    let mut response = result.unwrap_or_else(|mut problem| {
-        release.hide_rejection(&mut problem);
-        problem_response(&app, problem, uri.path(), &observer)
-    });
+    let mut response = result.unwrap_or_else(|problem| problem_response(&app, problem, uri.path(), &observer));
     observer.end(&app.metrics, waited, &mut response);
     response
 }
@@ -230,12 +225,7 @@ async fn handle_admitted(
         let principal = ctx.authenticated()?.person.principal.clone();
         ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
     }
-    let release = Release::for_response(app, ctx);
-    if release == Release::Current {
-        return dispatch(app, ctx, body).await;
-    }
-    let handler = dispatch(app, ctx, body);
-    Box::pin(async move { release.hide_members(route.id, handler.await?).await }).await
+    dispatch(app, ctx, body).await
 }
 
 async fn admit(
@@ -245,6 +235,7 @@ async fn admit(
     request: Box<Request<Body>>,
 ) -> Result<(RequestContext, Body), Problem> {
     check_header_limits(request.headers())?;
+    super::floor::check_route(app.reader.state(), route.id)?;
     let (head, body) = request.into_parts();
     if route.access != Access::Open
         && let Some(connection) = head.extensions.get::<Connection>()

@@ -38,7 +38,7 @@ impl Components {
         let transfer = leader_transfer::transfer_on_unreadable_snapshot(raft(), unreadable, stop());
         tracker.spawn(transfer);
 
-        tracker.spawn(self.webhooks.clone().run(leading(), stop()));
+        self.spawn_at_floor(self.webhooks.clone().run(leading(), stop()));
         tracker.spawn(self.app.membership.clone().run_reconciler(leading(), stop()));
         tracker.spawn(disk_space().poll_voters(reporter(), leading(), stop()));
         let transfer = leader_transfer::transfer_on_low_disk_space(raft(), disk_space(), reporter(), stop());
@@ -57,7 +57,7 @@ impl Components {
         tracker.spawn(upgrade);
 
         tracker.spawn(self.app.backups.clone().run(leading(), stop()));
-        tracker.spawn(schedule::run(self.app.validator.clone(), proposer(), leading(), stop()));
+        self.spawn_at_floor(schedule::run(self.app.validator.clone(), proposer(), leading(), stop()));
 
         let sweeper = sweep::Sweeper {
             validator: self.app.validator.clone(),
@@ -66,7 +66,7 @@ impl Components {
             disk_space: disk_space(),
             reporter: reporter(),
         };
-        tracker.spawn(sweeper.run(leading(), stop()));
+        self.spawn_at_floor(sweeper.run(leading(), stop()));
 
         let purger = purge::Purger {
             raft: raft(),
@@ -84,15 +84,25 @@ impl Components {
             forges: Forges::new(secrets_dir, proxy, self.app.metrics.clone(), options.memory),
             metrics: self.app.metrics.clone(),
         };
-        tracker.spawn(pull_requests::run(checker, leading(), stop()));
+        self.spawn_at_floor(pull_requests::run(checker, leading(), stop()));
 
         let (validator, preloaded) = (self.app.validator.clone(), self.app.preloaded_marks.clone());
         tracker.spawn(crate::tasks::secret_marks::run(validator, preloaded, stop()));
-        tracker.spawn(self.app.rotation.clone().run(proposer(), leading(), stop()));
+        self.spawn_at_floor(self.app.rotation.clone().run(proposer(), leading(), stop()));
 
         tracker.spawn(self.app.metrics.clone().count_leader_changes(raft(), stop()));
         let peer_ips = &self.peers.connector().peer_ips;
         tracker.spawn(peer_ips.save_changes(options.data_dir.clone(), stop()));
         tracker.spawn(self.bootstrap.clone().persist_cluster_id(stop()));
+    }
+
+    /// Starts a task that acts on the cluster's content, once the cluster has a version that this release serves.
+    fn spawn_at_floor(&self, task: impl Future<Output = ()> + Send + 'static) {
+        let (state, stop) = (self.store.reader.clone(), self.background_tasks.stop.clone());
+        self.background_tasks.tracker.spawn(async move {
+            if let Some(Ok(())) = stop.run_until_cancelled(upgrade::reach_floor(&state)).await {
+                task.await;
+            }
+        });
     }
 }

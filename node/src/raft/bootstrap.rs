@@ -13,10 +13,9 @@ use confman_api::internal::InitialiseRequest;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::causes::with_causes;
-use confman_core::cluster::{ClusterRecord, FIRST_VERSION};
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use confman_core::cluster::ClusterRecord;
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::ids::ClusterId;
-use confman_core::namespace::HistoryRetention;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, InitialiseCluster};
 use confman_replication::progress::matched_index;
@@ -130,28 +129,8 @@ impl Bootstrap {
                 self.check_same_members(&body.members)?;
             }
             let (members, version) = self.discover_members(&body, raft_started).await?;
-
-            // `version` is the highest cluster version that all members support. The defaults of a new cluster, such as
-            // the identity preset, are filled in only if the members are newer than the first version.
-            if version > FIRST_VERSION {
-                body.identity = body.identity.with_defaults();
-            }
-            // The command can name a version only from 3 on. With `None`, the cluster starts at the lowest version that
-            // its settings need.
-            initial_version = (version >= EFFECTIVE_VIEWS_VERSION).then_some(version);
-
-            // Refuse settings that some member is too old for now, before the volumes stop being empty.
-            let needed = body
-                .identity
-                .min_cluster_version()
-                .max(body.workflow.min_cluster_version())
-                .max(body.history_retention.map_or(1, HistoryRetention::min_cluster_version));
-            if needed > version {
-                return Err(Problem::from_rejection(Rejection::NewerClusterVersion {
-                    needed,
-                    version,
-                }));
-            }
+            body.identity = body.identity.with_defaults();
+            initial_version = Some(version);
 
             if !raft_started {
                 self.initialise_raft(members).await?;
@@ -375,6 +354,10 @@ fn check_hello(
         Ok(HelloResponse { same_token: false, .. }) => {
             let detail = format!("waiting for {address}: it was not started with this token");
             Err(Problem::new(ProblemType::NotInitialised, detail).field("token"))
+        }
+        Ok(hello) if hello.supported_version() < MIN_SERVING_VERSION => {
+            let detail = format!("{address} runs a release that is too old; run the same release on every member");
+            Err(Problem::new(ProblemType::Conflict, detail).field("members"))
         }
         Ok(HelloResponse { empty: false, .. }) if !raft_started => {
             let detail = format!("{address} belongs to a cluster already; a new one needs empty volumes");

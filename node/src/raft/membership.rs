@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use confman_api::limits;
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::principal::Principal;
 use confman_replication::leader::leader_retry_delay;
 use confman_replication::membership::{
@@ -245,10 +246,10 @@ impl MembershipManager {
     /// `empty` is `true` if the node's volume allows it to join.
     async fn probe_node(&self, view: &MembershipSnapshot, address: &str) -> Result<HelloResponse, String> {
         let hello = send_hello(&self.inner.peers, address, Bytes::new()).await?;
-        let needed = self.inner.state.cluster_version();
+        let needed = self.inner.state.cluster_version().max(MIN_SERVING_VERSION);
         if hello.supported_version() < needed {
             return Err(format!(
-                "its binary supports cluster version {}, and the cluster is at {needed}; run the same version \
+                "its binary supports cluster version {}, and the cluster needs {needed}; run the same version \
                  as the members",
                 hello.supported_version()
             ));

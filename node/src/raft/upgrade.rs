@@ -1,8 +1,11 @@
 //! Raises the cluster version after an upgrade. New formats are only written once every member has supported them for
 //! the rollback window. Until then, members can be downgraded; afterwards, none can.
+//!
+//! A cluster below the floor, `MIN_SERVING_VERSION`, serves nothing, so it is raised to the floor without that window.
 
 use std::time::{Duration, Instant};
 
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::proposal::{Command, RaiseClusterVersion};
 use confman_store::StateReader;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
@@ -16,6 +19,21 @@ use super::wire::MemberReport;
 
 /// How often members are polled while the cluster version is below what the leader supports.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Returns whether the applied state is that of a cluster which this release must raise before it serves.
+pub(crate) fn is_below_floor(state: &StateReader) -> bool {
+    let cluster = state.cluster();
+    cluster.is_some_and(|cluster| cluster.version < MIN_SERVING_VERSION)
+}
+
+/// Waits until the applied state has a cluster that this release serves.
+pub(crate) async fn reach_floor(state: &StateReader) -> Result<(), watch::error::RecvError> {
+    let mut applied = state.watch_applied_position();
+    while state.cluster_version() < MIN_SERVING_VERSION {
+        applied.changed().await?;
+    }
+    Ok(())
+}
 
 /// Raises the cluster version once this leader has seen all members support a newer one for `rollback_window`. Runs
 /// until `stop` is cancelled.
@@ -51,18 +69,28 @@ pub(crate) async fn raise_version(
         };
         supported = Some((common, since));
 
-        if common > version && since.elapsed() >= rollback_window {
-            let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: common });
+        if let Some(to) = next_version(version, common, since.elapsed() >= rollback_window) {
+            let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to });
             match proposer.propose_as_leader(raise).await {
                 Ok(_) => tracing::info!(
                     from = version,
-                    to = common,
+                    to,
                     "the cluster version is raised; no member can be downgraded to an older binary"
                 ),
-                Err(error) => tracing::debug!(%error, "the cluster version cannot be raised now"),
+                Err(error) => tracing::warn!(%error, "the cluster version cannot be raised now"),
             }
         }
     }
+}
+
+/// Returns the version to raise a cluster at `version` to, whose members all support `common`.
+///
+/// The floor waits for every member too: an older binary would apply the raise without its migrations.
+fn next_version(version: u16, common: u16, has_window_passed: bool) -> Option<u16> {
+    if version < MIN_SERVING_VERSION {
+        return (common >= MIN_SERVING_VERSION).then_some(MIN_SERVING_VERSION);
+    }
+    (common > version && has_window_passed).then_some(common)
 }
 
 /// Returns the highest version that every member supports, or `None` if one did not respond.
@@ -76,6 +104,17 @@ fn common_version(members: &[Option<MemberReport>]) -> Option<u16> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_floor_skips_the_rollback_window() {
+        let floor = MIN_SERVING_VERSION;
+        assert_eq!(next_version(3, floor - 1, true), None);
+        assert_eq!(next_version(3, floor, false), Some(floor));
+        assert_eq!(next_version(3, floor + 1, true), Some(floor));
+        assert_eq!(next_version(floor, floor, true), None);
+        assert_eq!(next_version(floor, floor + 1, false), None);
+        assert_eq!(next_version(floor, floor + 1, true), Some(floor + 1));
+    }
 
     #[test]
     fn common_version_needs_every_member_to_respond() {

@@ -37,12 +37,10 @@ impl Feature {
     const fn is_decided_before_the_log(self) -> bool {
         matches!(
             self,
-            // The leader proposes no such command or field before their version.
-            Self::ReviewRules | Self::Collaboration | Self::Sweeps | Self::RecordedReverts | Self::StagedDeploys
-            | Self::ManagedKeys
-            // The leader authenticates and validates, and the proposal has the result.
-            | Self::SpiffeMachines | Self::SchemaSpellings | Self::SpringSettings | Self::PortableText
-            | Self::BacklogLimits | Self::JavaScriptPatterns
+            // They only decide at which version an early cluster started.
+            Self::ReviewRules | Self::Sweeps
+            // The leader validates, and the proposal has the result.
+            | Self::SchemaSpellings | Self::SpringSettings | Self::JavaScriptPatterns
         )
     }
 }

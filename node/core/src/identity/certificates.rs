@@ -1,7 +1,7 @@
 //! Tells people from machines among the holders of client certificates.
 //!
-//! From `Feature::SpiffeMachines` on, a login has its certificate's SPIFFE ID among its groups, as a user. Organisations
-//! only ever become groups, so no older log entry has such a subject, and the rules need no check of the version.
+//! A login has its certificate's SPIFFE ID among its groups, as a user. Organisations
+//! only ever become groups, so no log entry from before this rule has such a subject, and the rules need no check of the version.
 
 use super::{CERTIFICATE_REALM, Identity};
 use crate::principal::{Principal, PrincipalKind};

@@ -199,7 +199,7 @@ impl Workflow {
     }
 
     /// The minimum cluster version that supports the fields in use.
-    pub const fn min_cluster_version(self) -> u16 {
+    pub(crate) const fn min_cluster_version(self) -> u16 {
         let Self {
             max_keys_per_request,
             warnings,

@@ -63,10 +63,6 @@ pub struct RetireStampKey {
     pub order: Signed<KeyRetirementStatement>,
 }
 
-impl RetireStampKey {
-    pub const MIN_CLUSTER_VERSION: u16 = 2;
-}
-
 /// Changes the cluster-wide governance from the `ConfmanCluster` object. A loosening opens a governance request on `/`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]

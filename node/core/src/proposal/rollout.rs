@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::principal::Actor;
 use crate::rollout::{Batch, SelectedPod};
@@ -57,25 +56,6 @@ pub enum RolloutStep {
     /// Lets the ledger take over the projections' rollouts and the watch, which the operator has run by itself so far.
     /// They have finished with every change up to this log index. It ignores the revision.
     Adopt { up_to: u64 },
-}
-
-impl RolloutStep {
-    pub(crate) const fn feature(&self) -> Feature {
-        match self {
-            Self::Start
-            | Self::Select { .. }
-            | Self::Advance
-            | Self::Fail { .. }
-            | Self::Retry
-            | Self::Report { .. }
-            | Self::Record(_) => Feature::StagedReads,
-            Self::Blame { .. }
-            | Self::Requeue { .. }
-            | Self::AwaitPods { .. }
-            | Self::Finish { .. }
-            | Self::Adopt { .. } => Feature::OneRollout,
-        }
-    }
 }
 
 /// How the rollout of one change has ended.

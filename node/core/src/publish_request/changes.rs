@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{KeyChangeContent, Operation, PublishRequest, PublishingOptions, RequestSpec, content_digest};
-use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
 use crate::value::ConfigValue;
@@ -151,57 +150,6 @@ impl RequestSpec {
             amends: None,
             reverts: None,
         })
-    }
-
-    /// The minimum cluster version that supports this spec.
-    pub(crate) fn min_cluster_version(&self) -> u16 {
-        self.newest_encoded_feature().map_or(1, |(version, _)| version)
-    }
-
-    /// Among the features that this spec uses, returns the highest cluster version that one needs, and its name. `None`
-    /// if version 1 supports the spec.
-    ///
-    /// The spec is taken to be that of a Kubernetes object, whose values have a size limit of their own.
-    pub fn newest_feature(&self) -> Option<(u16, &'static str)> {
-        let mut values = self.change_refs().filter_map(|change| change.value);
-        let has_large_value = values.any(|value| value.canonical_bytes().len() > Self::MAX_VALUE_BYTES);
-        let large_value = has_large_value.then_some((Feature::AdoptedConfigMaps.version(), "a value over 128 KiB"));
-        self.newest_encoded_feature().max(large_value)
-    }
-
-    /// Leaves out the size of values: every version can decode a large one, and accepts it over HTTP.
-    fn newest_encoded_feature(&self) -> Option<(u16, &'static str)> {
-        // No `..`, so that a new field does not compile until its version is decided.
-        let Self {
-            namespace_ref: _,
-            key: _,
-            operation: _,
-            value: _,
-            expected_version: _,
-            reason: _,
-            on_behalf_of: _,
-            to_version: _,
-            draft: _,
-            more,
-            options,
-            expected_revision,
-            amends,
-            reverts,
-        } = self;
-        let key_version = self.keys().map(ConfigKey::min_cluster_version).max();
-        let features = [
-            key_version.map(|version| (version, "a wider key name")),
-            (!more.is_empty()).then_some((2, "a change set")),
-            expected_revision.map(|_| (Feature::EffectiveViews.version(), "expectedRevision")),
-            amends.as_ref().map(|_| (Feature::Revisions.version(), "amends")),
-            reverts
-                .as_ref()
-                .map(|_| (Feature::RecordedReverts.version(), "reverts")),
-        ];
-        let features = features.into_iter().flatten().chain(options.features());
-        features
-            .filter(|(version, _)| *version > 1)
-            .max_by_key(|(version, _)| *version)
     }
 
     /// Returns whether this is a change set, meaning that it has more than one key.

@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{Period, StandbyName, Timestamp};
 
@@ -54,30 +53,6 @@ impl PublishingOptions {
     /// Returns whether no option is set, as in every request at cluster version 1.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
-    }
-
-    /// The options that are set, each with the cluster version that introduced it.
-    pub(super) fn features(self) -> impl Iterator<Item = (u16, &'static str)> {
-        // No `..`, so that a new option does not compile until it has a row.
-        let Self {
-            undo_window,
-            auto_undo,
-            publish_at,
-            urgent,
-            expires_after,
-            standby,
-            available_for,
-        } = self;
-        let features = [
-            undo_window.map(|_| (2, "undoWindow")),
-            auto_undo.then_some((2, "autoUndo")),
-            publish_at.map(|_| (2, "publishAt")),
-            urgent.then_some((Feature::TemporaryChanges.version(), "urgent")),
-            expires_after.map(|_| (Feature::TemporaryChanges.version(), "expiresAfter")),
-            available_for.map(|_| (Feature::TemporaryChanges.version(), "availableFor")),
-            standby.map(|_| (Feature::TemporaryChanges.version(), "standby")),
-        ];
-        features.into_iter().flatten()
     }
 
     /// Returns `publish_at` if it is not after `now`.

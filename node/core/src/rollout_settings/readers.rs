@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{HealthRules, RolloutRules, StageRules};
-use crate::cluster_version::Feature;
 use crate::ids::{NamespacePath, Period};
 use crate::loosening::Loosening;
 use crate::principal::Principal;
@@ -129,14 +128,6 @@ impl ReaderStageRules {
 }
 
 impl ReaderRules {
-    pub(crate) fn min_cluster_version(&self) -> u16 {
-        if self.stages.iter().any(|stage| stage.restart || stage.per_workload) {
-            Feature::OneRollout.version()
-        } else {
-            Feature::StagedReads.version()
-        }
-    }
-
     /// Whether every reader gets a change at the stage at `position`: the bake, or a last stage that selects nothing.
     pub fn is_for_everyone(&self, position: usize) -> bool {
         self.stages.get(position).is_none_or(|stage| {

@@ -2,7 +2,7 @@
 
 use std::ops::Deref;
 
-use super::history::legacy_restored;
+use super::history::restored_without_layers;
 use super::{History, Layer, Withheld};
 use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -73,7 +73,7 @@ impl<V: StateView> History<'_, V> {
     /// Returns the layer that comes to the top when the change that followed version `base` ends.
     pub fn restored(&mut self, namespace: &NamespacePath, key: &ConfigKey, base: u64) -> Result<Layer, V::Error> {
         if !self.view.has(Feature::UnsettledChanges)? {
-            return legacy_restored(self.view, namespace, key, base);
+            return restored_without_layers(self.view, namespace, key, base);
         }
         let layer = self.at(namespace, key, base)?;
         if layer.original == base {

@@ -450,7 +450,7 @@ impl<'v, V: StateView> History<'v, V> {
         row.layer.digest = version.digest;
         row.layer.request_id.clone_from(&version.request_id);
         row.layer.is_lost = version.is_erased();
-        row.restores = version.restores.or(legacy_restores(self.view, version)?);
+        row.restores = version.restores.or(infer_restores(self.view, version)?);
         row.has_ended = self.ending == Some(version.position.index);
         // `returns_to` is set for a temporary version. Its request tells whether it is still in force.
         if let Some(id) = &version.request_id
@@ -493,7 +493,7 @@ fn version_beneath(change: &WithheldChange, namespace: &NamespacePath, key: &Con
 }
 
 /// Before cluster version 5, an undo did not record what it restored. It always came directly after what it undid.
-fn legacy_restores<V: StateView>(view: &V, version: &Version) -> Result<Option<u64>, V::Error> {
+fn infer_restores<V: StateView>(view: &V, version: &Version) -> Result<Option<u64>, V::Error> {
     let cluster = view.cluster()?;
     if version.number < 2 || cluster.is_some_and(|cluster| cluster.has_layers_at(version.position.index)) {
         return Ok(None);
@@ -505,11 +505,13 @@ fn legacy_restores<V: StateView>(view: &V, version: &Version) -> Result<Option<u
     if !(version.is_undo_of_direct_write() || (version.request_id.is_some() && is_same_request)) {
         return Ok(None);
     }
-    Ok(Some(legacy_restored(view, namespace, key, version.number - 2)?.number))
+    Ok(Some(
+        restored_without_layers(view, namespace, key, version.number - 2)?.number,
+    ))
 }
 
 /// Before cluster version 5, a temporary value never returns. Only the layer's `number` is known.
-pub(super) fn legacy_restored<V: StateView>(
+pub(super) fn restored_without_layers<V: StateView>(
     view: &V,
     namespace: &NamespacePath,
     key: &ConfigKey,

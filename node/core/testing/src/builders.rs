@@ -3,7 +3,7 @@
 use confman_core::access::Role;
 use confman_core::audit::AuditAction;
 use confman_core::cluster::{FIRST_VERSION, NEWEST_VERSION, StampKey};
-use confman_core::cluster_version::{BindingVersion, EFFECTIVE_VIEWS_VERSION};
+use confman_core::cluster_version::{BindingVersion, Feature};
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
@@ -199,7 +199,7 @@ pub fn initialise_at(version: u16, cluster: &str, admins: &[&str], floor: Workfl
             ..Identity::default()
         },
         delegations: Delegations::default(),
-        initial_version: (version >= EFFECTIVE_VIEWS_VERSION).then_some(version),
+        initial_version: (version >= Feature::EffectiveViews.version()).then_some(version),
     })
 }
 

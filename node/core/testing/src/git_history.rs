@@ -3,7 +3,7 @@
 
 use confman_core::access::Role;
 use confman_core::cluster::NEWEST_VERSION;
-use confman_core::cluster_version::CONTRIBUTION_VERSION;
+use confman_core::cluster_version::Feature;
 use confman_core::identity::Identity;
 use confman_core::ids::{Period, Timestamp};
 use confman_core::namespace::Governance;
@@ -83,7 +83,7 @@ impl GitWorld {
             policy,
             branch: Branch::default(),
             request_ids: Vec::new(),
-            is_by_content: version >= CONTRIBUTION_VERSION,
+            is_by_content: version >= Feature::Contribution.version(),
             last_writer: None,
         };
         let identity = Identity {

@@ -5,11 +5,8 @@ use confman_core::namespace::NamespaceSettings;
 use confman_core::proposal::{AddComment, Command};
 use confman_core::state::Change;
 use confman_core::webhook::{TargetHealth, WebhookEvent};
-use confman_testing::builders::{
-    caller, governance, put_namespace_command, request_id, settings, value, webhook_target,
-};
+use confman_testing::builders::{caller, governance, request_id, settings, webhook_target};
 use confman_testing::world::World;
-use serde_json::json;
 
 use crate::notifications::{health, queued_deliveries};
 
@@ -63,29 +60,4 @@ fn comments_fill_only_half_of_webhook_queue() {
         events,
         [WebhookEvent::Submitted, WebhookEvent::Rejected, WebhookEvent::Commented]
     );
-}
-
-#[test]
-fn comments_and_new_draft_fields_need_cluster_version_3() {
-    let actor = caller("ada");
-    let draft = |is_deletion: bool, expected: Option<u64>| {
-        json!({"putDraft": {"actor": actor, "namespace": "/a", "key": "k", "value": value("1"), "expected": "any",
-            "isDeletion": is_deletion, "expectedVersion": expected}})
-    };
-    let mut subscribed = settings(governance(&[]));
-    subscribed.webhooks.push(webhook_target("hook"));
-    subscribed.webhooks[0].events.insert(WebhookEvent::Commented);
-    for (command, version) in [
-        (
-            json!({"addComment": {"actor": actor, "requestId": "r1", "text": "x"}}),
-            3,
-        ),
-        (json!(put_namespace_command("root", "/a", subscribed)), 3),
-        (draft(true, None), 3),
-        (draft(false, Some(0)), 3),
-        (draft(false, None), 1),
-    ] {
-        let command: Command = serde_json::from_str(&command.to_string()).expect("a command");
-        assert_eq!(command.min_cluster_version(), version, "{command:?}");
-    }
 }

@@ -1,6 +1,6 @@
 //! Tests the limit on how many descendants a change may affect.
 
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use confman_core::cluster_version::Feature;
 use confman_core::effect::MAX_DESCENDANTS;
 use confman_core::namespace::Governance;
 use confman_core::outcome::Rejection;
@@ -26,7 +26,7 @@ fn write_with_too_many_descendants_is_rejected_from_version_3() {
     add_children(&mut world, 0..MAX_DESCENDANTS + 1, true);
     world.put("bob", "1").expect("no limit before version 3");
 
-    world.raise_version(EFFECTIVE_VIEWS_VERSION);
+    world.raise_version(Feature::EffectiveViews.version());
     let refused = world.put("bob", "2");
     assert!(matches!(&refused, Err(Rejection::InvalidField { detail, .. }) if detail.contains("20000")));
 

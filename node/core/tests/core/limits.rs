@@ -60,7 +60,6 @@ fn assert_limit(limit: usize, outcome: impl Fn(usize) -> String) {
 fn requested_value_may_have_1_mib_from_cluster_version_six() {
     let mut wanted = spec("payments", "rate", "1");
     wanted.value = Some(ConfigValue::from_text(&text(1 << 20)).expect("a value"));
-    assert_eq!(wanted.newest_feature(), Some((6, "a value over 128 KiB")));
     for (version, expected) in [(5, "InvalidField"), (6, "ok"), (NEWEST_VERSION, "ok")] {
         let mut world = World::with_payments_at(version, workflow(1));
         assert_eq!(result_label(&world.submit_spec("ada", "r1", wanted.clone())), expected);

@@ -119,7 +119,7 @@ impl Generator {
         let world = self.world();
         world.now = Timestamp::from_millis(world.now.as_millis() + wait);
         // The leader proposes nothing that the cluster version lacks.
-        if let Some(command) = command.filter(|it| it.min_cluster_version() <= world.cluster().version) {
+        if let Some(command) = command.filter(|it| first_proposed_at(it) <= world.cluster().version) {
             world.propose(command);
         }
     }
@@ -284,7 +284,7 @@ impl Generator {
             })
         };
         // Skipping a soak takes two people.
-        if self.chance(50) && decide("bob").min_cluster_version() <= self.world().cluster().version {
+        if self.chance(50) && first_proposed_at(&decide("bob")) <= self.world().cluster().version {
             self.world().propose(decide("bob"));
         }
         Some(decide("carol"))
@@ -323,6 +323,26 @@ impl Generator {
             has_other_readers: self.pick(&[None, None, Some(false), Some(true)]),
             ..deploy(at, FILE)
         })
+    }
+}
+
+/// The first cluster version at which the releases proposed `command`, if it is one that `Generator::step` makes.
+#[expect(clippy::wildcard_enum_match_arm, reason = "the histories start at version 4")]
+fn first_proposed_at(command: &Command) -> u16 {
+    match command {
+        Command::PublishDeploy(deploy) if deploy.has_other_readers.is_some() => 8,
+        Command::PublishDeploy(_) | Command::WithdrawDeploy(_) => 7,
+        Command::DecideRollout(decision) if decision.request_id.is_some() => 5,
+        Command::MoveRollout(MoveRollout {
+            step:
+                RolloutStep::Blame { .. }
+                | RolloutStep::Requeue { .. }
+                | RolloutStep::AwaitPods { .. }
+                | RolloutStep::Finish { .. }
+                | RolloutStep::Adopt { .. },
+            ..
+        }) => 5,
+        _ => 4,
     }
 }
 

@@ -47,9 +47,9 @@ fn path_is_limited_to_16_segments_and_512_bytes() {
 }
 
 #[test]
-fn extended_key_syntax_needs_cluster_version_2() {
+fn keys_keep_their_spelling() {
     for old in ["a", "A", "_", "0", "LOG_LEVEL", "_x_", "a.b-c", &"K".repeat(63)] {
-        assert_eq!((key(old).as_str(), key(old).min_cluster_version()), (old, 1));
+        assert_eq!(key(old).as_str(), old);
     }
     let names = [
         "-a",
@@ -64,7 +64,7 @@ fn extended_key_syntax_needs_cluster_version_2() {
         "größe",
     ];
     for new in names.into_iter().chain([&*"K".repeat(64), &*"K".repeat(253)]) {
-        assert_eq!((key(new).as_str(), key(new).min_cluster_version()), (new, 2));
+        assert_eq!(key(new).as_str(), new);
     }
 }
 

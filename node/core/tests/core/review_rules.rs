@@ -2,11 +2,9 @@
 //! behaviour is in the scenarios `approver-rules.txt` and `pull-request*.txt`.
 
 use confman_core::namespace::Governance;
-use confman_core::proposal::{Command, ReportPullRequestCheck, SetIdentity};
-use confman_core::publish_request::PullRequestCheck;
 use confman_core::review_rules::PullRequestSource;
-use confman_testing::builders::{caller, put_namespace_command, request_id, result_label, settings, workflow};
-use confman_testing::forge::{Branch, forge_identity, source};
+use confman_testing::builders::{put_namespace_command, result_label, settings};
+use confman_testing::forge::source;
 use confman_testing::world::World;
 use serde_json::{Value, json};
 
@@ -70,35 +68,6 @@ fn rules_without_workflow_are_rejected() {
     governance.workflow = None;
     let result = World::new().apply(put_namespace_command("root", "/web", settings(governance)));
     assert_eq!(result_label(&result), "InvalidField");
-}
-
-/// The leader proposes no command that needs a higher version than the cluster has.
-#[test]
-fn new_settings_and_commands_need_cluster_version_3() {
-    let put = |workflow| {
-        let given = settings(with_workflow(&workflow).expect("settings"));
-        put_namespace_command("root", "/web", given.with_explicit_defaults())
-    };
-    let (actor, identity) = (caller("root"), forge_identity());
-    let report = ReportPullRequestCheck {
-        request_id: request_id("r1"),
-        check: PullRequestCheck::NotCovered(String::new()),
-        writers: None,
-    };
-    for (command, version) in [
-        (put(json!({"approvers": []})), 1),
-        (put(json!({"approvers": [rule()]})), 3),
-        (put(json!({"pullRequests": source()})), 3),
-        (put(json!({"pullRequests": helm_source("config")})), 4),
-        (Command::SetIdentity(SetIdentity { actor, identity }), 3),
-        (
-            Branch::default().verify_command(&World::with_request(workflow(1)), "r1"),
-            3,
-        ),
-        (Command::ReportPullRequestCheck(report), 3),
-    ] {
-        assert_eq!(command.min_cluster_version(), version, "{command:?}");
-    }
 }
 
 #[test]

@@ -63,8 +63,6 @@ fn amendment_withdraws_request_and_needs_new_approvals_from_others() {
 
 #[test]
 fn refused_amendment_leaves_request_open() {
-    let needed = amending("r1", "rate", "2").newest_feature();
-    assert_eq!(needed.map(|(version, _)| version), Some(4));
     let mut world = world(1);
     assert_refused(&mut world, "nobody", amending("r1", "rate", "2"), "may not");
     assert_refused(&mut world, "eve", amending("r1", "other", "2"), "other keys");

@@ -7,17 +7,15 @@ use std::sync::Arc;
 
 use confman_core::audit::{AuditEvent, ChainError, VerifiedChain};
 use confman_core::cluster::NEWEST_VERSION;
-use confman_core::digest::Digest;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, FinishSweep, StartReencryption, SweepRows};
+use confman_core::proposal::{Command, StartReencryption, SweepRows};
 use confman_core::rollout_settings::SAFEGUARDS_LABEL;
 use confman_core::state::Change;
 use confman_core::sweep::{ErasureTarget, Part, RowId, Sweep};
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{caller, key, path, reason, request_id, result_label, value};
-use confman_testing::sweeps::erasure_command;
 use confman_testing::world::World;
 
 use crate::scenario::run_to_world;
@@ -61,13 +59,12 @@ fn value_that_ancestor_rollout_holds_is_not_erased() {
 }
 
 #[test]
-fn place_must_exist_within_scope_and_needs_version_five() {
+fn place_must_exist_within_scope() {
     let mut world = world_after("root makes /q; bob writes /p/rate value=1; bob writes /p/rate value=2");
     let place = |number| ErasureTarget::Place {
         row: RowId::Version(path("/p"), key("rate"), number),
         part: Part::Value(key("rate")),
     };
-    assert_eq!(erasure_command("root", "/p", place(1)).min_cluster_version(), 5);
     world.erase("/p", place(1)).expect("an old version");
     for (scope, number) in [("/p", 1), ("/q", 2), ("/p", 3)] {
         let refusal = world.erase(scope, place(number)).expect_err("nothing to erase");
@@ -204,27 +201,5 @@ fn erased_event_verifies_only_as_attested() {
         let mut edited = events.to_vec();
         edit(&mut edited, at);
         assert!(is_altered(&edited), "edit {number}");
-    }
-}
-
-#[test]
-fn sweeps_need_cluster_version_4() {
-    let review = serde_json::json!({"authenticated": {"actor": caller("ann"), "digest": Digest::ZERO}});
-    let decision =
-        serde_json::json!({"decideErasure": {"isApproval": true, "review": {"requestId": "r1", "review": review}}});
-    for command in [
-        erasure_command("ann", "/p", first_version("/p")),
-        serde_json::from_str(&decision.to_string()).expect("a command"),
-        start_reencryption("ann"),
-        Command::SweepRows(SweepRows {
-            sweep: Sweep::Retention,
-            rows: Vec::new(),
-        }),
-        Command::FinishSweep(FinishSweep {
-            sweep: Sweep::Retention,
-            skipped: 0,
-        }),
-    ] {
-        assert_eq!(command.min_cluster_version(), 4, "{command:?}");
     }
 }

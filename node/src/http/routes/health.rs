@@ -8,11 +8,12 @@ use confman_api::reading::Consistency;
 use confman_api::whoami::HealthView;
 use http::{HeaderValue, Response, StatusCode};
 
-use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
+use crate::http::{App, floor};
 use crate::raft::freshness::is_cut_off;
 use crate::raft::status::{Startup, is_lagging_on_stalled_disk, raft_not_ready_reason};
+use crate::raft::upgrade::is_below_floor;
 use crate::telemetry::metrics::CONTENT_TYPE;
 
 /// Timeout of the quorum check for `level=linearizable`; short, because probes time out quickly.
@@ -69,6 +70,9 @@ pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
     }
     if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed_index()) {
         reason = Some("the disk of this node is stalled, and the other nodes continue without it");
+    }
+    if is_below_floor(state) {
+        reason = Some(floor::REASON);
     }
     if app.cut_off_lease.is_active(app.reader.state_age(), Instant::now()) {
         reason = Some("this node is cut off, and a quorum is ready elsewhere");

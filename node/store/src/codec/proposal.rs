@@ -71,9 +71,7 @@ impl Record for Proposal {
         })
     }
 
-    /// A new command, or a field that changes an existing command's behaviour, needs the cluster version that
-    /// introduced it. `RaiseClusterVersion` needs its target version, so a member that does not support that version
-    /// stops on the entry.
+    /// `RaiseClusterVersion` needs its target version, so a member that does not support that version stops on the entry.
     fn min_cluster_version(&self) -> u16 {
         if let Command::RaiseClusterVersion(raise) = &self.command {
             return raise.to;

@@ -11,13 +11,13 @@ use std::fs;
 use std::path::PathBuf;
 
 use confman_core::audit::{AuditEvent, AuditHead};
-use confman_core::cluster::{ClusterRecord, Recovery, RecoveryCause};
+use confman_core::cluster::{ClusterRecord, FIRST_VERSION, Recovery, RecoveryCause};
 use confman_core::digest::Digest;
 use confman_core::entry::{ConfigEntry, Version, VersionOutcomes};
 use confman_core::loosening::Loosening;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
-use confman_core::proposal::Checkpoint;
+use confman_core::proposal::{Checkpoint, Proposal};
 use confman_core::publish_request::{Operation, RequestState};
 use confman_core::settings_diff::SettingsRecord;
 use confman_core::value::{ConfigValue, ValueError};
@@ -42,6 +42,11 @@ use openraft::EntryPayload;
 use openraft::raft::StreamAppendError;
 
 use crate::fixtures::{entry, log_id};
+
+/// Where the fields of the envelope begin.
+const VERSION_OFFSET: usize = 3;
+const CHECKSUM_OFFSET: usize = 5;
+const BODY_OFFSET: usize = 9;
 
 fn stem(kind: Kind) -> &'static str {
     match kind {
@@ -103,6 +108,26 @@ impl Golden {
         assert_eq!(&decoded, sample, "{variant}");
     }
 
+    /// The cluster version in a proposal's envelope rises with the floor, so only the body must stay the same.
+    fn check_proposal(&mut self, variant: &str, sample: &Proposal) {
+        let (name, bytes) = (format!("proposal-{variant}.hex"), encode(sample));
+        let stored = self.load(&name, &bytes);
+        assert_eq!(bytes[..VERSION_OFFSET], stored[..VERSION_OFFSET], "{name}");
+        assert_eq!(
+            bytes[BODY_OFFSET..],
+            stored[BODY_OFFSET..],
+            "{name}: the format has changed"
+        );
+
+        let needed = |bytes: &[u8]| u16::from_le_bytes([bytes[VERSION_OFFSET], bytes[VERSION_OFFSET + 1]]);
+        assert!(
+            needed(&bytes) >= needed(&stored),
+            "{name}: an older binary would apply it"
+        );
+        let decoded: Proposal = decode(stored.into()).expect("the golden bytes decode");
+        assert_eq!(&decoded, sample, "{name}");
+    }
+
     /// Asserts that `sample` encodes to its golden file, and returns the file's bytes.
     fn check_bytes<R: Record>(&mut self, variant: &str, sample: &R) -> Vec<u8> {
         let name = match variant {
@@ -113,13 +138,19 @@ impl Golden {
     }
 
     fn check_file(&mut self, name: &str, bytes: &[u8]) -> Vec<u8> {
+        let stored = self.load(name, bytes);
+        assert_eq!(hex_lines(bytes), hex_lines(&stored), "{name}: the format has changed");
+        stored
+    }
+
+    /// Returns the bytes of a golden file. `bytes` are what a new file gets.
+    fn load(&mut self, name: &str, bytes: &[u8]) -> Vec<u8> {
         let file = golden_dir().join(name);
         if !file.exists() && std::env::var_os("CONFMAN_UPDATE_GOLDEN").is_some() {
             fs::write(&file, hex_lines(bytes)).expect("the golden file is written");
         }
         let stored = fs::read_to_string(&file)
             .unwrap_or_else(|error| unreachable!("no golden file {name} ({error}); CONFMAN_UPDATE_GOLDEN=1 writes it"));
-        assert_eq!(hex_lines(bytes), stored, "{name}: the format has changed");
         self.seen.insert(name.to_owned());
         hex::decode(stored.replace('\n', "")).expect("hex digits")
     }
@@ -127,6 +158,15 @@ impl Golden {
 
 fn hex_lines(bytes: &[u8]) -> String {
     bytes.chunks(32).map(|line| hex::encode(line) + "\n").collect()
+}
+
+/// A write as the releases encoded it. Log entries carry a proposal's bytes unchanged.
+fn released_proposal() -> EncodedProposal {
+    let mut bytes = encode(&proposal(put("/a", "K", "v")));
+    bytes[VERSION_OFFSET..CHECKSUM_OFFSET].copy_from_slice(&FIRST_VERSION.to_le_bytes());
+    let checksum = crc32c::crc32c_append(crc32c::crc32c(&bytes[..CHECKSUM_OFFSET]), &bytes[BODY_OFFSET..]);
+    bytes[CHECKSUM_OFFSET..BODY_OFFSET].copy_from_slice(&checksum.to_le_bytes());
+    EncodedProposal::from_bytes(bytes.into()).expect("a valid envelope")
 }
 
 fn membership() -> Membership {
@@ -166,13 +206,13 @@ fn records_and_keys_match_golden_bytes() {
 
 fn check_proposals(golden: &mut Golden) {
     for (name, command) in commands() {
-        golden.check(name, &proposal(command));
+        golden.check_proposal(name, &proposal(command));
     }
 }
 
 fn check_raft(golden: &mut Golden) {
     golden.check("blank", &entry(3, 7, EntryPayload::Blank));
-    let encoded = EncodedProposal::encode(&proposal(put("/a", "K", "v")));
+    let encoded = released_proposal();
     golden.check("normal", &entry(3, 8, EntryPayload::Normal(encoded)));
     golden.check("membership", &entry(3, 9, EntryPayload::Membership(membership())));
     golden.check("", &Vote::new(7, 9));
@@ -410,7 +450,7 @@ fn check_files(golden: &mut Golden) {
 }
 
 fn check_wire(golden: &mut Golden) {
-    let encoded = EncodedProposal::encode(&proposal(put("/a", "K", "v")));
+    let encoded = released_proposal();
     let entries: Vec<Entry> = vec![
         entry(3, 8, EntryPayload::Blank),
         entry(3, 9, EntryPayload::Normal(encoded)),

@@ -16,6 +16,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use confman_api::routes::{Method, Port, ROUTES, RouteId};
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_launcher::processes::workspace_binary;
 use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
@@ -32,6 +34,7 @@ use crate::storage::recovery::{assert_audit_chain_valid, file_url, new_cluster, 
 
 const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata");
 const CLUSTER_ID: &str = "00000000-0000-4000-8000-000000075f58";
+const DISK_RESERVE_ENV_VAR: &str = "CONFMAN_DISK_RESERVE_BYTES";
 
 /// A line of `e2e/testdata/releases.txt`.
 #[derive(Clone, Copy)]
@@ -125,6 +128,11 @@ impl Recording {
         if self.release.cluster_version == 5 {
             version_five::correct_replaced(&mut responses);
         }
+        if self.release.cluster_version == 7 {
+            responses
+                .values_mut()
+                .for_each(version_seven::forget_approvals_of_reverts);
+        }
         responses
     }
 
@@ -138,12 +146,7 @@ impl Recording {
     async fn assert_responses(&self, cluster: &Cluster, applies: impl Fn(&str) -> bool) {
         // Waits until the log has been replayed.
         cluster.api(0).get("/config?consistency=linearizable").await;
-        let mut responses = self.responses();
-        if self.release.cluster_version == 7 && status(cluster, 0).await.cluster_version > 7 {
-            responses
-                .values_mut()
-                .for_each(version_seven::forget_approvals_of_reverts);
-        }
+        let responses = self.responses();
         assert!(responses.len() > 50, "{} responses", responses.len());
         for (path, recorded) in responses.iter().filter(|(path, _)| applies(path)) {
             let response = cluster.api(0).get(path).await;
@@ -229,27 +232,18 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     }
 }
 
-async fn assert_volume_opens(volume: &str) {
+#[tokio::test(flavor = "multi_thread")]
+async fn released_volume_state_reads_unchanged() {
     for recording in Recording::all() {
-        let cluster = recording.open(volume, Settings::nodes(1)).await;
+        let cluster = recording.open("stopped", Settings::nodes(1)).await;
         assert_unchanged_and_usable(&recording, &cluster).await;
         let version = status(&cluster, 0).await.cluster_version;
-        assert_eq!(version, recording.release.cluster_version);
+        assert_eq!(version, recording.release.cluster_version.max(MIN_SERVING_VERSION));
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn released_volume_state_reads_unchanged() {
-    assert_volume_opens("stopped").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn released_log_replays_to_same_state() {
-    assert_volume_opens("killed").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn released_data_is_unchanged_at_newest_cluster_version() {
+async fn released_log_replays_to_same_state_at_newest_cluster_version() {
     for recording in Recording::all() {
         let settings = Settings::nodes(1).with_env("CONFMAN_ROLLBACK_WINDOW_SECONDS", "0");
         let mut cluster = recording.open("killed", settings).await;
@@ -287,62 +281,39 @@ async fn dev_mode_opens_released_volume() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_version_one_rejects_newer_schema_features() {
-    let recording = Recording::all().next().expect("release 0.1.0");
-    let cluster = recording.open("stopped", Settings::nodes(1)).await;
-    cluster.api(0).get("/config?consistency=linearizable").await;
-    let bob = recording.people().issue_token("bob");
-    let bob = cluster.api(0).with_token(&bob);
-    let draft_7 = json!({"$schema": "http://json-schema.org/draft-07/schema#"});
-    let inline = json!({"schema": {"inline": draft_7.to_string()}});
-    let reference = json!({"$ref": "confman:/missing?revision=1"});
-    for rejected in [
-        bob.put("/schemas/open", &reference).await,
-        bob.put("/schemas/open", &draft_7).await,
-        bob.put("/namespaces/open:schema", &inline).await,
-        bob.put("/namespaces/open:schema?dryRun=true", &inline).await,
-    ] {
-        rejected.assert_status(409);
-        rejected.assert_contains("needs cluster version 2");
-    }
-    bob.put("/schemas/open", json!({"type": "object", "examples": [reference]}))
-        .await
-        .assert_status(200);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn cluster_version_four_rejects_rules_for_machines() {
-    let release = Release::all().find(|release| release.cluster_version == 4);
-    let recording = Recording::unpack(release.expect("release 0.4.0"));
-    let cluster = recording.open("stopped", Settings::nodes(1)).await;
-    cluster.api(0).get("/config?consistency=linearizable").await;
-    let bob = cluster.api(0).with_token(&recording.people().issue_token("bob"));
-    let rule = json!({"keys": ["*"], "subjects": ["key:lint"], "machines": true});
-    let settings = json!({"governance": {"roles": {"viewer": ["key:lint"]}, "workflow": {"approvers": [rule]}}});
-    let rejected = bob.put("/namespaces/linted", &settings).await;
-    rejected.assert_status(409);
-    rejected.assert_contains("needs cluster version 5");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn cluster_version_three_rejects_sweeps() {
+async fn cluster_below_the_floor_serves_nothing_until_it_is_raised() {
     let release = Release::all().find(|release| release.cluster_version == 3);
     let recording = Recording::unpack(release.expect("release 0.3.0"));
-    let cluster = recording.open("stopped", Settings::nodes(1)).await;
-    let admin = cluster.api(0);
-    admin.get("/config?consistency=linearizable").await;
-    let erasure = json!({"namespace": "/", "targets": [crate::storage::sweeps::version("/open", "text", 1)]});
-    for rejected in [
-        admin.post("/erasures", &erasure).await,
-        admin.post("/erasures?dryRun=true", &erasure).await,
-        admin
-            .post("/admin/encryption-keys:reencrypt", json!({"namespace": "/"}))
-            .await,
-    ] {
-        rejected.assert_status(409);
-        rejected.assert_contains("needs cluster version 4");
+    // A volume that counts as full keeps the leader from raising the version.
+    let settings = Settings::nodes(1).with_env(DISK_RESERVE_ENV_VAR, (1_u64 << 60).to_string());
+    let mut cluster = Cluster::prepare_with_id(settings, CLUSTER_ID);
+    std::fs::rename(recording.path("killed"), cluster.data_dir(0)).expect("the volume was recorded");
+    cluster.start_node(0);
+    cluster.wait_logged(0, "the cluster version cannot be raised now").await;
+
+    assert_eq!(status(&cluster, 0).await.cluster_version, 3);
+    cluster.health(0, "").await.assert_status(200);
+    let readiness = cluster.health(0, "/ready").await;
+    readiness.assert_status(503);
+    readiness.assert_contains("the cluster version is too old");
+
+    let open = [RouteId::ClusterStatus, RouteId::ListBackups];
+    let reads = ROUTES
+        .iter()
+        .filter(|it| it.port == Port::Public && it.method == Method::Get);
+    let paths = reads
+        .filter(|it| !open.contains(&it.id))
+        .filter_map(|it| it.pattern.strip_prefix("/api/v1"));
+    for path in paths {
+        let response = cluster.api(0).get(&path.replace(['{', '*', '}'], "")).await;
+        assert_eq!(response.status, 503, "{path}: {}", response.text);
     }
-    admin.get("/admin/encryption-keys").await.assert_status(200);
+    cluster.api(0).put("/config/open/text", 1).await.assert_status(503);
+
+    cluster.kill(0);
+    cluster.set_binary_and_env(Path::new(NODE_BINARY), DISK_RESERVE_ENV_VAR, "0");
+    start(&mut cluster).await;
+    assert_unchanged_and_usable(&recording, &cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,22 +1,25 @@
 //! Tests rolling upgrades and rollbacks under load: from a release to this build, and from this build to a simulated
-//! next cluster version, which writes values with a command that this build does not know.
+//! next cluster version, which writes values with a command that this build does not know. A release below the floor
+//! starts cold instead.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use confman_api::cluster::TransferBody;
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::principal::Principal;
 use confman_launcher::wait::{ensure, eventually};
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION as SUPPORTED;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::access::identity::{TokenIssuer, bootstrap_with_admins};
 use crate::compatibility::released::released_node;
 use crate::harness::cluster::{Cluster, NODE_BINARY, Settings};
-use crate::harness::http::ApiClient;
 use crate::inheritance::tree::{assert_violates, merged, request_path, schema, warnings};
 use crate::observability::metrics::metric;
 use crate::replication::membership::{BackgroundWriter, assert_reads, status};
 use crate::replication::status::{bootstrap_with_admin_key, start_admin_cluster};
+use crate::storage::recovery::assert_audit_chain_valid;
 
 /// Names the environment variable that holds the path of the next version's binary.
 const NEXT_BINARY_ENV_VAR: &str = "CONFMAN_NEXT_PROGRAM";
@@ -141,23 +144,9 @@ async fn previous_release_transfers_leadership_without_waiting_for_a_lease() {
     assert_prompt_transfer(&cluster, upgraded, old).await;
 }
 
-/// Release 0.1.0 cannot apply a change set, undo or schedule, so these must be rejected while a rollback is possible.
-async fn assert_version_two_rejected(requester: &ApiClient, change_set: &Value) {
-    let with = |field: &str, value: &str| json!({"namespace": "/db", "key": "host", "value": "db-1", field: value});
-    for request in [
-        change_set,
-        &with("undoWindow", "1h"),
-        &with("publishAt", "2100-01-01T00:00:00Z"),
-    ] {
-        let rejected = requester.post("/publish-requests", request).await;
-        rejected.assert_status(409);
-        rejected.assert_contains("cluster version");
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
-async fn previous_release_accepts_change_sets_after_version_raise() {
+async fn previous_release_undoes_what_this_build_published() {
     let (released, release) = released_node();
     let tokens = TokenIssuer::new();
     let mut cluster = Cluster::prepare(Settings::nodes(3).fast_elections().direct_writes().early_snapshots());
@@ -171,7 +160,7 @@ async fn previous_release_accepts_change_sets_after_version_raise() {
     });
     let mut cluster = ready.await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
-    // A cluster created at version 3 would refuse the writer's changes of `/` if this namespace inherited them.
+    // The cluster would refuse the writer's changes of `/` if this namespace inherited them.
     let governance = json!({"inherit": false, "workflow": {"requireApproval": true, "minApprovers": 1}});
     ada.put_namespace("/db", governance).await;
     let writer = BackgroundWriter::start(&cluster);
@@ -180,20 +169,17 @@ async fn previous_release_accepts_change_sets_after_version_raise() {
 
     rolling_restart(&mut cluster, Path::new(NODE_BINARY), "3600").await;
     wait_for_versions(&cluster, release.cluster_version, SUPPORTED).await;
-    if release.cluster_version == 1 {
-        assert_version_two_rejected(&ada, &set).await;
-    } else {
-        // After a rollback, the release undoes a change set that this build published.
-        let mut undoable = set.clone();
-        undoable["undoWindow"] = json!("1h");
-        let opened = ada.post("/publish-requests", &undoable).await.json();
-        bob.decide(&opened, "approve").await.assert_status(200);
-        rolling_restart(&mut cluster, &released, "3600").await;
-        ada.decide(&opened, "undo").await.assert_status(200);
-        ada.get("/config/db/host?consistency=linearizable")
-            .await
-            .assert_status(404);
-    }
+
+    // After a rollback, the release undoes a change set that this build published.
+    let mut undoable = set.clone();
+    undoable["undoWindow"] = json!("1h");
+    let opened = ada.post("/publish-requests", &undoable).await.json();
+    bob.decide(&opened, "approve").await.assert_status(200);
+    rolling_restart(&mut cluster, &released, "3600").await;
+    ada.decide(&opened, "undo").await.assert_status(200);
+    ada.get("/config/db/host?consistency=linearizable")
+        .await
+        .assert_status(404);
 
     rolling_restart(&mut cluster, Path::new(NODE_BINARY), "0").await;
     wait_for_versions(&cluster, SUPPORTED, SUPPORTED).await;
@@ -266,9 +252,101 @@ async fn upgrade_can_roll_back_until_version_is_raised() {
     }
 }
 
+/// Writes the keys that `assert_reads` expects.
+async fn write_keys(cluster: &Cluster, node: u8, keys: Range<usize>) {
+    for key in keys {
+        let write = cluster.api(node).put(&format!("/config/key-{key}"), 1);
+        write.await.assert_status(200);
+    }
+}
+
+/// Returns a cluster of the released binary whose nodes were killed one after another, and its nodes from the shortest
+/// log to the longest. The last one has an entry that was never committed.
+async fn killed_with_unequal_logs(keys: usize) -> (Cluster, [u8; 3]) {
+    let (released, _) = released_node();
+    let mut cluster = Cluster::prepare(Settings::nodes(3).direct_writes());
+    cluster.set_binary_and_env(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
+    (0..3).for_each(|node| cluster.start_node(node));
+    let mut cluster = bootstrap_with_admin_key(cluster).await;
+    let leader = cluster.leader().await;
+    let (first, second) = ((leader + 1) % 3, (leader + 2) % 3);
+
+    write_keys(&cluster, leader, 0..keys / 2).await;
+    cluster.kill(first);
+    write_keys(&cluster, leader, keys / 2..keys).await;
+    cluster.kill(second);
+
+    let committed = cluster.status(leader).await.expect("a status").last_log_index;
+    let unanswered = tokio::spawn(cluster.api(leader).put("/config/unanswered", 1).send());
+    eventually("the leader has an entry that no other node has", async || {
+        let status = cluster.status(leader).await.expect("a status");
+        ensure(status.last_log_index > committed, status.last_log_index)
+    })
+    .await;
+    cluster.kill(leader);
+    unanswered.abort();
+
+    cluster.set_binary_and_env(Path::new(NODE_BINARY), ROLLBACK_WINDOW_ENV_VAR, "3600");
+    (cluster, [first, second, leader])
+}
+
+async fn assert_cold_start(loses_volume: bool) {
+    let keys = 100;
+    let (mut cluster, [shortest, longer, longest]) = killed_with_unequal_logs(keys).await;
+
+    // A quorum elects a leader and replays, but the third member could still run the old binary.
+    cluster.start_node(shortest);
+    cluster.start_node(longer);
+    for node in [shortest, longer] {
+        eventually("the node has replayed its log", async || {
+            let readiness = cluster.health(node, "/ready").send().await?;
+            let is_too_old = readiness.status == 503 && readiness.text.contains("the cluster version is too old");
+            ensure(is_too_old, readiness.text)
+        })
+        .await;
+        cluster.api(node).get("/config/key-0").await.assert_status(503);
+        cluster.api(node).put("/config/early", 1).await.assert_status(503);
+    }
+
+    if loses_volume {
+        std::fs::remove_dir_all(cluster.data_dir(longest)).expect("the folder was there");
+    }
+    cluster.start_node(longest);
+    for node in 0..3 {
+        cluster.wait_ready(node).await;
+    }
+    wait_for_versions(&cluster, MIN_SERVING_VERSION, SUPPORTED).await;
+
+    write_keys(&cluster, shortest, keys..keys + 1).await;
+    for node in 0..3 {
+        assert_reads(&cluster, node, keys + 1).await;
+        for key in ["unanswered", "early"] {
+            cluster
+                .api(node)
+                .get(&format!("/config/{key}"))
+                .await
+                .assert_status(404);
+        }
+    }
+    assert_audit_chain_valid(&cluster).await;
+    assert_no_divergence(&cluster).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binary, which `make upgrades` builds"]
-async fn previous_release_binding_keeps_its_meaning_until_bound_again() {
+async fn old_release_starts_cold_with_unequal_logs() {
+    assert_cold_start(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binary, which `make upgrades` builds"]
+async fn old_release_starts_cold_with_a_lost_volume() {
+    assert_cold_start(true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binary, which `make upgrades` builds"]
+async fn old_release_binding_keeps_its_meaning_until_bound_again() {
     let (released, release) = released_node();
     if release.cluster_version != 4 {
         return;

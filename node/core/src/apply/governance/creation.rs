@@ -60,7 +60,7 @@ pub(crate) fn create_namespace<V: StateView>(
     rules::check_new_schema(context, actor, None, governance)?;
 
     let is_late_parent = !descendants.is_empty() && context.has(Feature::LateParents);
-    if !is_late_parent {
+    if !context.has(Feature::LateParents) {
         legacy_check_descendants(context, desired, actor, parent, &descendants)?;
     }
     let last_use = context

@@ -80,7 +80,7 @@ impl Ending<'_> {
         let has_versions = !self.restore.change.versions.is_empty();
         // Only a change that was accepted before cluster version 5 can be listed here.
         if rollout.replaced_unproven.remove(&self.ended.index) && has_versions {
-            self.legacy_withhold_restore(rollout);
+            self.withhold_unproven_restore(rollout);
             return Ok(());
         }
 
@@ -200,7 +200,7 @@ impl Ending<'_> {
 
     /// Before cluster version 5, a ledger forgot which change an accepted one had covered, and whether it had failed. So
     /// the restored values go through the stages, and after an expiry only if someone asks for that.
-    fn legacy_withhold_restore(&self, rollout: &mut Rollout) {
+    fn withhold_unproven_restore(&self, rollout: &mut Rollout) {
         let mut restore = self.restore.change.clone();
         restore.request_id.clone_from(&self.ended.request_id);
         if self.ended.is_temporary() {

@@ -75,7 +75,7 @@ pub(super) fn bases_for_audit<V: StateView>(
         return Ok(BTreeMap::new());
     }
     if let Some(standby) = request.activates() {
-        is_new_rule = legacy_find_changed_base(context, &context.load_request(standby)?)?.is_some();
+        is_new_rule = find_changed_live_base(context, &context.load_request(standby)?)?.is_some();
     } else {
         for change in request.effective_changes() {
             let last = context.last_version(&request.namespace, change.key)?;
@@ -164,7 +164,7 @@ pub(super) fn find_changed_base<'r, V: StateView>(
     standby: &'r PublishRequest,
 ) -> ApplyResult<Option<&'r ConfigKey>, V> {
     if !context.has(Feature::UnsettledChanges) {
-        return legacy_find_changed_base(context, standby);
+        return find_changed_live_base(context, standby);
     }
     let (namespace, lineage) = (&standby.namespace, context.lineage(&standby.namespace)?);
     let mut history = History::new(context.view);
@@ -217,7 +217,8 @@ fn has_other_inherited_value<V: StateView>(
     Ok(!possible.is_empty() && possible.iter().all(|(_, layer)| layer.index > submitted))
 }
 
-fn legacy_find_changed_base<'r, V: StateView>(
+/// The rule before cluster version 5. Audit events still say whether today's rule has differed from it.
+fn find_changed_live_base<'r, V: StateView>(
     context: &Context<'_, V>,
     standby: &'r PublishRequest,
 ) -> ApplyResult<Option<&'r ConfigKey>, V> {

@@ -236,7 +236,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
             is_inherited_value_approved(context, request, lineage, &effect, key)?
         } else {
             !request.inherits_other_value(key, &effect)
-                || (request.awaits_expiry() && legacy_is_inherited_value_approved(context, lineage, &effect, key)?)
+                || (request.awaits_expiry() && is_hidden_value_approved(context, lineage, &effect, key)?)
         };
         if !is_approved {
             reject(stored_text::would_inherit_other_value(key))?;
@@ -350,7 +350,7 @@ fn is_inherited_value_approved<V: StateView>(
 /// Returns whether the value that the first namespace of `lineage` inherits for `key`, or its deletion, got as many
 /// approvals as the views of `effect` require, and no approver rule covers it. It may have been written while a temporary
 /// value hid it.
-fn legacy_is_inherited_value_approved<V: StateView>(
+fn is_hidden_value_approved<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
     effect: &Effect,

@@ -5,7 +5,6 @@ use confman_core::outcome::Outcome;
 use confman_core::publish_request::Decision;
 use confman_core::sweep::{ErasureTarget, TextSearch};
 use confman_testing::builders::{caller, http_review_command, put_namespace_command, reason};
-use confman_testing::sweeps::erasure_command;
 use confman_testing::world::World;
 
 use super::{world_after, world_at};
@@ -51,8 +50,7 @@ fn either_event_erases_a_description_once_it_is_replaced() {
     let pasted = describe(&mut world, SECRET);
     assert_eq!(search(&world, SECRET), []);
     world.raise_version(NEWEST_VERSION);
-    let place = search(&world, SECRET).pop().expect("a place");
-    assert_eq!(erasure_command("root", "/q", place).min_cluster_version(), 6);
+    assert_ne!(search(&world, SECRET), []);
     assert_eq!(
         reason(&world.erase("/q", pasted.clone()).expect_err("current")),
         "ValueInUse"

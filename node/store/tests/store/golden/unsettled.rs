@@ -49,10 +49,10 @@ pub(super) fn check(golden: &mut Golden) {
     ] {
         let command = json!({"namespace": PAYMENTS, "revision": 7, "step": {name: fields}});
         let command = Command::MoveRollout(serde_json::from_value(command).expect("a move"));
-        golden.check(&format!("move-{}", name.to_lowercase()), &proposal(command));
+        golden.check_proposal(&format!("move-{}", name.to_lowercase()), &proposal(command));
     }
-    golden.check("abort-request", &proposal(named_abort()));
-    golden.check("undo-with-conflicts", &proposal(undo_with_conflicts()));
+    golden.check_proposal("abort-request", &proposal(named_abort()));
+    golden.check_proposal("undo-with-conflicts", &proposal(undo_with_conflicts()));
     check_version_6(golden);
 }
 
