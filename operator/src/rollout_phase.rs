@@ -4,18 +4,14 @@
 //! The status fields have similar names. `rollout` and `watch` are the accepted copies of `spec.rollout` and
 //! `spec.watch`. `watchProgress` is the progress of both, so a `watch: &WatchProgress` here may describe a rollout.
 //! `watchProgress.rollout` is the operator's record of the nodes' ledger. `rollouts` has an entry for each projection
-//! that is rolled out, and decides the phase only until the ledger has taken those rollouts over.
+//! that is rolled out, which only mirrors that once the ledger has taken those rollouts over.
 
-mod legacy;
+mod handover;
 mod workloads;
 
-use confman_crds::{
-    ConfigNamespaceStatus, DeliveryState, ReaderProgress, RolloutStatus, WatchProgress, WorkloadStatus,
-};
+use confman_crds::{ConfigNamespaceStatus, DeliveryState, ReaderProgress, WatchProgress, WorkloadStatus};
 
-pub(crate) use self::legacy::{
-    has_passed, held_failures, is_baking, last_good_revision, phase, rollout_blockers, rollout_failures,
-};
+pub(crate) use self::handover::{is_unproven, last_good_revision, unadopted_rollouts, unproven_revisions};
 pub(crate) use self::workloads::{
     describe_workload, describe_workloads_in_state, has_old_pods, is_among, is_restarting, is_returning, is_watched,
 };
@@ -42,11 +38,6 @@ pub(crate) fn ledger_progress(status: &ConfigNamespaceStatus) -> Option<&ReaderP
 /// Whether `watchProgress` covers all rollouts and the watch, so that `rollouts` only mirrors it.
 pub(crate) fn covers_all(status: &ConfigNamespaceStatus) -> bool {
     ledger_progress(status).is_some_and(|rollout| rollout.covers_all)
-}
-
-/// Returns the rollouts of projections that the ledger has not adopted yet.
-pub(crate) fn legacy_rollouts(status: &ConfigNamespaceStatus) -> &[RolloutStatus] {
-    if covers_all(status) { &[] } else { &status.rollouts }
 }
 
 /// Whether the accepted settings have a watch and no rollout, so that nothing is withheld.
@@ -120,7 +111,6 @@ fn watch_phase(watch: &WatchProgress) -> RolloutPhase {
 /// Returns the worst phase of all rollouts and the watch in `status`; `None` if there are none.
 pub(crate) fn worst_phase(status: &ConfigNamespaceStatus) -> Option<RolloutPhase> {
     let is_unwritable = status.rollouts.iter().any(|rollout| rollout.blocked.is_some());
-    let unadopted = legacy_rollouts(status).iter().map(legacy::phase_with_held);
-    let phases = unadopted.chain(status.watch_progress.iter().map(watch_phase));
+    let phases = status.watch_progress.iter().map(watch_phase);
     phases.chain(is_unwritable.then_some(RolloutPhase::Blocked)).max()
 }

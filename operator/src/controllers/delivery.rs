@@ -4,12 +4,11 @@
 //! A request also reports the descendants that have not finished with its change.
 //!
 //! A revision here is a log index. The progress is in `status.watchProgress`, which has a copy of the ledger, the
-//! nodes' list of unfinished changes. Legacy rollouts are those in `status.rollouts` that the ledger does not run. The
-//! stored report is the `Delivered` condition from the previous reconcile. Once it is final, later rollouts do not
-//! change it, but an undo or a crash loop can.
+//! nodes' list of unfinished changes. Unadopted rollouts are those in `status.rollouts` that await their handover to the
+//! ledger. The stored report is the `Delivered` condition from the previous reconcile. Once it is final, later rollouts
+//! do not change it, but an undo or a crash loop can.
 
 mod below;
-mod legacy;
 mod report;
 mod succeeded;
 #[cfg(test)]
@@ -37,7 +36,7 @@ use self::undo::{undo_report, was_still_queued};
 use crate::error::Error;
 use crate::reason::Reason;
 use crate::request_state;
-use crate::rollout_phase::{has_rollouts, last_good_revision, ledger_progress, legacy_rollouts, saturating_i64};
+use crate::rollout_phase::{has_rollouts, last_good_revision, ledger_progress, saturating_i64, unadopted_rollouts};
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::conditions::{self, DeliveryReason};
@@ -116,8 +115,8 @@ pub(super) async fn add_to_request_status(
             // `undo_report` stays in progress until the pods in `status` have the earlier values. There is nothing to
             // wait for if the undo was reported as complete, or if no pod ever got the change.
             let status = rollouts.filter(|_| !is_undo_reported && !expired_in_queue);
-            let live = publish_index(request)..saturating_i64(undone.position.index);
-            (namespace.is_some() || stored_report.is_some()).then(|| undo_report(message, &live, status))
+            let revision = saturating_i64(undone.position.index);
+            (namespace.is_some() || stored_report.is_some()).then(|| undo_report(message, revision, status))
         }
         // The namespace has no rollout or watch, or no longer has one, so only a final report stays.
         (None, None) => stored_report.filter(|stored_report| stored_report.reason.is_final()),
@@ -201,7 +200,7 @@ pub(super) async fn add_to_set_status(
 
 /// Returns the log index up to which every rollout and the watch have seen the publishes.
 fn processed_revision(status: &ConfigNamespaceStatus) -> Option<i64> {
-    let rollouts = legacy_rollouts(status).iter().map(|rollout| rollout.revision);
+    let rollouts = unadopted_rollouts(status).iter().map(|rollout| rollout.revision);
     rollouts
         .chain(status.watch_progress.iter().map(|watch| watch.revision))
         .min()
@@ -269,10 +268,9 @@ pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec
 
 /// Returns the log indexes of the changes that were delivered last.
 fn latest_revisions(status: &ConfigNamespaceStatus) -> Vec<i64> {
-    let changes = legacy_rollouts(status).iter().flat_map(|it| it.changes.iter().copied());
     let watched = status.watch_progress.iter().map(|it| it.delivered_revision);
     let latest = ledger_progress(status).into_iter().flat_map(|rollout| &rollout.latest);
-    changes.chain(watched).chain(latest.copied()).collect()
+    watched.chain(latest.copied()).collect()
 }
 
 /// Whether a rollout may still report to `request`: its change is unfinished in its namespace or below, or would be blamed
@@ -338,7 +336,7 @@ fn publish_index(request: &PublishRequestView) -> i64 {
 
 /// Returns the log index at which each rollout, and the watch, was first configured.
 fn first_revisions(status: &ConfigNamespaceStatus) -> impl Iterator<Item = i64> {
-    let rollouts = legacy_rollouts(status).iter().map(|rollout| rollout.first_revision);
+    let rollouts = unadopted_rollouts(status).iter().map(|rollout| rollout.first_revision);
     rollouts.chain(status.watch_progress.iter().map(|watch| watch.first_revision))
 }
 
@@ -355,20 +353,12 @@ async fn find_original_change(
 
     let (first_index, published_index) = (first_index.unsigned_abs(), publish_index(request).unsigned_abs());
     let writes = client.list_publications_for_request_keys(&request.namespace, &request.id, first_index);
-    let writes = match writes.await {
-        Ok(writes) => writes,
-        Err(error) if error.is_transient() => return Err(Error::node("list what was published")(error)),
-        // Nodes before version 0.3 cannot filter by key.
-        Err(_) => {
-            let all = client.list_publications(&request.namespace, false, first_index, published_index);
-            all.await.map_err(Error::node("list what was published"))?
-        }
-    };
+    let writes = writes.await.map_err(Error::node("list what was published"))?;
 
     // If no listed write precedes the request, its values are older than the rollouts. Report on them as on the last
     // finished revision.
     let Some(written) = find_deciding_write(&writes, published_index, status) else {
-        let finished = legacy_rollouts(status).iter().map(last_good_revision);
+        let finished = unadopted_rollouts(status).iter().map(last_good_revision);
         let finished = finished.chain(status.watch_progress.iter().map(|watch| watch.delivered_revision));
         return Ok(finished.min().map(|revision| PublishedChange {
             revision,

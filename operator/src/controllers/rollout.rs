@@ -14,12 +14,12 @@
 //! settings, not progress. The progress of all three kinds is in `status.watchProgress`, despite its name, and
 //! `status.rollouts` has one entry for each projection that is rolled out.
 //!
-//! The *legacy* planner runs the projections' rollouts and the watch by itself, until it has handed them over to the
-//! ledger. The ledger's *scope* says which of the three kinds it runs so far. This controller also runs the deploy
-//! controller, which handles edits of adopted `ConfigMap`s by Helm and similar tools.
+//! The ledger's *scope* says which of the three kinds it runs. Where it lacks the projections' rollouts or the watch,
+//! [`handover`] has the nodes take them over. This controller also runs the deploy controller, which handles edits of
+//! adopted `ConfigMap`s by Helm and similar tools.
 
 mod execute;
-mod legacy;
+mod handover;
 mod model;
 mod observe;
 mod plan;
@@ -32,7 +32,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use confman_api::cluster_version::Feature;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::rollout::RolloutState;
@@ -51,8 +50,8 @@ use self::status::RolloutProgress;
 use crate::config_map::source;
 use crate::controllers::deploy::{self, DeployOwner};
 use crate::error::{Error, with_causes};
-use crate::names::{ClusterNames, cluster_version};
-use crate::rollout_phase::{has_rollouts, saturating_i64};
+use crate::names::ClusterNames;
+use crate::rollout_phase::has_rollouts;
 use crate::runtime::connect;
 use crate::runtime::context::Context;
 use crate::telemetry::metrics::ControllerKind;
@@ -180,7 +179,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting
     Ok(deploy_delay?.map_or(delay, |other| other.min(delay)))
 }
 
-/// Advances the ledger and the legacy rollouts, and deletes the `ConfigMap`s that they no longer use.
+/// Tries an awaited handover, advances the ledger, and deletes the `ConfigMap`s that are no longer used.
 async fn advance_all(
     owner: &RolloutOwner<'_>,
     declared: &Declared,
@@ -190,16 +189,21 @@ async fn advance_all(
     let before = progress.clone();
     progress.prune(owner).await?;
 
-    let cluster_id = owner.cluster_id;
-    let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
-    // `None` means that the namespace has no ledger. Older nodes may refuse the question, which counts as the same.
-    let state = match owner.node_client.get_rollout(&owner.path).await {
-        Err(error) if has_older_nodes && !error.is_transient() => None,
-        state => state.map_err(Error::node("read a rollout"))?,
-    };
-    let scope = state.as_ref().map(|state| state.scope);
+    // `None` means that the namespace has no ledger.
+    let state = owner.node_client.get_rollout(&owner.path).await;
+    let mut state = state.map_err(Error::node("read a rollout"))?;
+    let settings = declared.settings.rollout_settings();
 
     let mut results = Vec::new();
+    if handover::is_awaited(&settings, state.as_ref()) {
+        let delay = Box::pin(handover::reconcile(owner, &settings, state.as_ref(), &mut progress)).await;
+        // The handover changes the ledger, so the next run reads it again.
+        state.take_if(|_| delay.as_ref().is_ok_and(Duration::is_zero));
+        results.push(delay.map(Some));
+    } else if state.is_some() && !progress.covers_all() {
+        Box::pin(handover::delete_snapshots(owner)).await?;
+    }
+
     if let Some(state) = state {
         results.push(
             match Box::pin(advance(owner, declared, state, &mut progress, resting)).await {
@@ -210,22 +214,9 @@ async fn advance_all(
         );
     }
 
-    // The legacy planner runs whatever the ledger's scope lacks. The oldest nodes do not even store the settings, so
-    // `awaits_handover` is false for them.
-    if declared.settings.rollout_settings().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
-        let declared_at = saturating_i64(declared.revision);
-        results.extend(Box::pin(legacy::advance(owner, cluster_id, declared_at, &mut progress)).await);
-    }
+    execute::delete_unused(owner, &used_config_maps(&before), used_config_maps(&progress)).await?;
 
-    execute::delete_unused(
-        owner,
-        &before.rollouts,
-        &used_config_maps(&before),
-        used_config_maps(&progress),
-    )
-    .await?;
-
-    // A rollout's error is returned only now, so that it holds up neither the others nor the cleanup.
+    // Errors are returned only now, so that one of the handover holds up neither the ledger nor the cleanup.
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
     let uid = owner.object.uid().unwrap_or_default();
     // A resting rollout is woken by the survey, and needs only a rare requeue.
@@ -285,22 +276,17 @@ async fn advance(
         return Ok(Some(RETRY_DELAY));
     };
 
-    let (planned, mut actions) = owner
+    let (planned, actions) = owner
         .plan_with_facts(&observed.workloads(), |facts| plan::plan(&observed, facts))
         .await?;
-    let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
-    if has_older_nodes {
-        // Replaces the moves that older nodes do not know.
-        legacy::downgrade(&observed, &mut actions.steps);
-    }
 
     // With nothing to write or to wait for, the rollout may rest: `resting` then checks its inputs without a reconcile.
-    let is_settled = covers_all && !has_older_nodes && actions.requeue.is_none() && actions.steps.is_empty();
+    let is_settled = covers_all && actions.requeue.is_none() && actions.steps.is_empty();
     let statuses = (planned.progress, planned.mirrors);
     let has_moved = execute::execute(owner, &observed.stored_progress, statuses, actions.steps, progress).await?;
 
     // The observation only lets the nodes display pods and checks, so failing to send it is no error.
-    if let Some(observation) = planned.observation.as_ref().filter(|_| !has_older_nodes)
+    if let Some(observation) = &planned.observation
         && let Err(error) = owner.node_client.report_observation(&owner.path, observation).await
     {
         tracing::debug!(%error, "cannot report the pods of a rollout");
@@ -332,6 +318,5 @@ fn used_config_maps(progress: &RolloutProgress) -> BTreeSet<String> {
     stages
         .map(|stage| stage.config_map_name.clone())
         .chain(ledgers.flat_map(|own| own.copies.clone()))
-        .chain(legacy::snapshots(progress))
         .collect()
 }

@@ -10,6 +10,7 @@ mod deploys;
 mod fan_out;
 mod faults;
 mod governance;
+mod handover;
 mod history;
 mod identity;
 mod kubelet;

@@ -27,7 +27,7 @@ fn missing_schema() -> Value {
     json!({"configMapRef": {"name": "none", "key": "schema", "digest": format!("sha256:{}", "0".repeat(64))}})
 }
 
-fn stage(name: &str) -> Value {
+pub(crate) fn stage(name: &str) -> Value {
     json!({"name": name, "workloads": [{"kind": "Deployment", "name": format!("shop-{name}")}]})
 }
 
@@ -46,7 +46,7 @@ async fn apply_workload(client: &Client, namespace: &str, kind: &str, name: &str
     applied.expect("it conflicts with nobody").metadata.generation
 }
 
-async fn apply_opted_in_deployment(world: &World, name: &str) -> Option<i64> {
+pub(crate) async fn apply_opted_in_deployment(world: &World, name: &str) -> Option<i64> {
     let opted_in = json!({ROLLOUT_OPT_IN_ANNOTATION: "payments"});
     apply_workload(&world.client, &world.namespace, "Deployment", name, opted_in).await
 }

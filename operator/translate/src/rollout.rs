@@ -28,21 +28,19 @@ pub struct Stage {
     pub soak: Period,
     /// How long the workloads may be unready.
     pub deadline: Period,
-    /// Whether `soak` is the default, which is extended for workloads with slow liveness probes.
-    pub has_default_soak: bool,
     pub checks: BTreeMap<String, CheckRule>,
 }
 
 /// The validated `spec.watch`: health monitoring after a publish.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WatchSettings {
+struct WatchSettings {
     /// The workloads that must stay healthy.
-    pub workloads: Vec<WorkloadRef>,
-    pub checks: BTreeMap<String, CheckRule>,
+    workloads: Vec<WorkloadRef>,
+    checks: BTreeMap<String, CheckRule>,
     /// How long to watch after a publish.
-    pub bake: Period,
+    bake: Period,
     /// How long a pod may be unready.
-    pub deadline: Period,
+    deadline: Period,
 }
 
 pub(crate) fn parse_deadline(parent_field: &str, text: Option<&str>) -> Result<Period, FieldError> {
@@ -80,13 +78,13 @@ pub(crate) fn convert_checks(parent_field: &str, given: &[Check]) -> Result<BTre
 
 /// Returns the bake time of the rollout of `projection`, or the default. `index` is its position in `spec.projections`,
 /// for error messages.
-pub fn bake_time(index: usize, projection: &Projection) -> Result<Period, FieldError> {
+fn bake_time(index: usize, projection: &Projection) -> Result<Period, FieldError> {
     let text = projection.rollout.as_ref().and_then(|rollout| rollout.bake.as_deref());
     Ok(parse_period(&format!("spec.projections[{index}].rollout.bake"), text)?.unwrap_or(DEFAULT_BAKE))
 }
 
 /// Validates `spec.watch` and fills in its defaults.
-pub fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
+fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
     const FIELD: &str = "spec.watch";
     if watch.workloads.is_empty() && watch.checks.is_empty() {
         return Err(FieldError::new(FIELD, "name workloads, checks or both"));
@@ -185,7 +183,6 @@ pub fn resolve_stages(index: usize, projection: &Projection) -> Result<Vec<Stage
             config_map,
             workloads: stage.workloads.clone(),
             soak: soak.unwrap_or(DEFAULT_SOAK),
-            has_default_soak: soak.is_none(),
             deadline: parse_deadline(&field, stage.deadline.as_deref())?,
             checks: convert_checks(&field, &stage.checks)?,
             field,

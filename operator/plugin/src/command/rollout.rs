@@ -1,6 +1,6 @@
 //! `rollout`: shows which applications get which published changes, and promotes, aborts or retries them.
 
-mod legacy;
+mod handover;
 mod report;
 mod wait;
 
@@ -95,8 +95,7 @@ impl Rollout {
         let (args, action, full, retry) = match self {
             Self::Status(_) => return Ok(None),
             Self::Promote(args) => (&args.decision, RolloutAction::Promote, args.full, args.retry),
-            // Nodes before 0.5.0 know a retry only in this form.
-            Self::Retry(args) => (&args.decision, RolloutAction::Promote, args.full, true),
+            Self::Retry(args) => (&args.decision, RolloutAction::Retry, args.full, false),
             Self::Abort(args) => (args, RolloutAction::Abort, false, false),
         };
         Ok(Some(RolloutDecisionBody {
@@ -175,8 +174,8 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
             let Some(name) = object_name(&location).filter(|_| error.is_not_found()) else {
                 return Err(failure);
             };
-            let object = Box::pin(legacy::find(options, name)).await?;
-            return legacy::print(options, &object.ok_or(failure)?, !matches!(command, Rollout::Status(_)));
+            let object = Box::pin(handover::find(options, name)).await?;
+            return handover::print(options, &object.ok_or(failure)?, !matches!(command, Rollout::Status(_)));
         }
     };
 
@@ -189,14 +188,7 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
         view = Box::pin(decide(options, &nodes, &view, body, target)).await?;
     }
 
-    // Nodes before 0.5.0 list no actions, but newer ones list none for a viewer either. To tell them apart, call a
-    // route that the older nodes lack.
-    let has_legacy_nodes = view.actions.is_empty()
-        && !view.changes.is_empty()
-        && nodes.client.now().await.is_err_and(|error| error.is_not_found());
-
     let report = Report {
-        has_legacy_nodes,
         view: &view,
         target,
         has_kubernetes: nodes.object_uid.is_some(),

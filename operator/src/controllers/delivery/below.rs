@@ -8,10 +8,11 @@ use std::collections::BTreeSet;
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
 
-use super::legacy;
 use super::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report};
 use crate::names::ClusterNames;
-use crate::rollout_phase::{covers_all, has_rollouts, is_returning, ledger_progress, legacy_rollouts};
+use crate::rollout_phase::{
+    covers_all, has_rollouts, is_returning, is_unproven, ledger_progress, unadopted_rollouts, unproven_revisions,
+};
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::conditions::DeliveryReason;
 
@@ -75,10 +76,7 @@ pub(crate) fn is_below(object: &ConfigNamespace, ancestor: &ConfigNamespace) -> 
 
 /// Returns the log indexes of the changes that `status` shows as unfinished or failed.
 pub(crate) fn unfinished_revisions(status: &ConfigNamespaceStatus) -> BTreeSet<i64> {
-    let mut revisions: BTreeSet<_> = legacy_rollouts(status)
-        .iter()
-        .flat_map(legacy::unfinished_revisions)
-        .collect();
+    let mut revisions: BTreeSet<_> = unadopted_rollouts(status).iter().flat_map(unproven_revisions).collect();
     if let Some(watch) = &status.watch_progress {
         revisions.extend(watch.failed.iter().filter(|_| watch.failure.is_some()));
         revisions.extend(watch.rollout.iter().flat_map(|it| &it.changes).map(|it| it.revision));
@@ -96,7 +94,9 @@ impl Descendant {
         let ledger = ledger_progress(&self.status).filter(|rollout| rollout.covers_all);
         let Some((watch, rollout)) = self.status.watch_progress.as_ref().zip(ledger) else {
             let mut rollouts = self.status.rollouts.iter();
-            return rollouts.any(|rollout| legacy::is_behind(rollout, revision, undo));
+            return rollouts.any(|rollout| {
+                is_unproven(rollout, undo) && rollout.stages.iter().any(|stage| stage.revision >= revision)
+            });
         };
         if undo <= watch.revision {
             return watch.workloads.iter().any(is_returning);
@@ -109,7 +109,7 @@ impl Descendant {
     pub(crate) fn report(&self, revision: i64) -> Option<InheritedReport> {
         let origin = ValueOrigin::Own;
         let report = change_report(&self.status, PublishedChange { revision, origin })?;
-        let failed = legacy_rollouts(&self.status).iter().flat_map(|it| &it.failed);
+        let failed = unadopted_rollouts(&self.status).iter().flat_map(|it| &it.failed);
         let watch = self.status.watch_progress.iter();
         let watch = watch.filter(|it| it.change_blamed && it.failed.contains(&revision));
         let failed = failed.filter(|it| it.revision == revision).map(|it| it.failed_pods);

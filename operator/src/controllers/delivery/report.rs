@@ -1,12 +1,11 @@
 //! Summarises the progress of a namespace's rollouts and watch, for one change or for the newest content.
 
+mod handover;
 mod ledger;
-mod legacy;
 
 use confman_crds::{ConfigNamespaceStatus, DELIVERED, Delivery, DeliveryState as State, WorkloadStatus};
 
 use crate::reason::Reason;
-use crate::rollout_phase::legacy_rollouts;
 use crate::runtime::conditions::{ConditionSpec, DeliveryReason};
 
 const NO_PROJECTED_CHANGE_MESSAGE: &str = "no projected value changed, so nothing was restarted";
@@ -82,14 +81,11 @@ pub(crate) fn change_report(status: &ConfigNamespaceStatus, change: PublishedCha
 
 fn build_report(status: &ConfigNamespaceStatus, change: Option<PublishedChange>) -> Option<DeliveryReport> {
     let mut builder = ReportBuilder::default();
-    for rollout in legacy_rollouts(status) {
-        builder.add_rollout(rollout, change);
-    }
-    if let Some(watch) = &status.watch_progress {
-        match &watch.rollout {
-            Some(rollout) => builder.add_ledger(status, watch, rollout, change),
-            None => builder.add_watch(watch, change),
-        }
+    builder.add_handover(status, change);
+    if let Some(watch) = &status.watch_progress
+        && let Some(rollout) = &watch.rollout
+    {
+        builder.add_ledger(status, watch, rollout, change);
     }
     builder.finish()
 }

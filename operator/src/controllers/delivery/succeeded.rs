@@ -17,7 +17,7 @@ use super::{processed_revision, report_from_status};
 use crate::error::with_causes;
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::{
-    covers_all, has_rollouts, last_good_revision, ledger_progress, legacy_rollouts, saturating_i64,
+    covers_all, has_rollouts, last_good_revision, ledger_progress, saturating_i64, unadopted_rollouts,
 };
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::stores::Stores;
@@ -162,10 +162,7 @@ fn judge_rollouts(found: &[Condition], reports: Vec<DeliveryReport>) -> Verdict 
 fn oldest_relevant_revision(status: &ConfigNamespaceStatus) -> Option<i64> {
     let mut revisions = unfinished_revisions(status);
     revisions.extend(ledger_progress(status).into_iter().flat_map(|rollout| &rollout.latest));
-    for rollout in legacy_rollouts(status) {
-        revisions.extend(&rollout.changes);
-        revisions.insert(last_good_revision(rollout));
-    }
+    revisions.extend(unadopted_rollouts(status).iter().map(last_good_revision));
     revisions.extend(status.watch_progress.iter().map(|it| it.delivered_revision));
     revisions.first().copied()
 }
@@ -214,17 +211,16 @@ mod tests {
     use super::*;
     use crate::runtime::conditions::ConditionSpec;
 
-    /// Returns a status in which revision 7 is rolled out, with `fields` set in its rollout.
+    /// Returns a status in which revision 7 is rolled out, with `fields` set in the copy of the ledger.
     fn rolled_out(fields: &Value) -> ConfigNamespaceStatus {
         let workload = json!({"kind": "Deployment", "name": "shop", "state": "Delivered", "updated": 2, "desired": 2});
-        let stage = json!({"name": "main", "configMapName": "shop", "digest": "b", "revision": 7,
-            "deliveredRevision": 7, "workloads": [workload]});
-        let mut rollout = json!({"configMapName": "shop", "digest": "b", "revision": 7, "firstRevision": 3,
-            "changes": [7], "lastGood": {"digest": "b", "revision": 7}, "stages": [stage]});
+        let mut rollout = json!({"revision": 7, "attempt": 0, "failedAttempt": 0, "coversAll": true, "latest": [7]});
         for (name, value) in fields.as_object().expect("an object") {
             rollout[name] = value.clone();
         }
-        serde_json::from_value(json!({"rollouts": [rollout]})).expect("a status")
+        let progress = json!({"clusterId": "c", "firstRevision": 3, "revision": 7, "deliveredRevision": 7,
+            "suspectsAfter": 0, "workloads": [workload], "rollout": rollout});
+        serde_json::from_value(json!({"watchProgress": progress})).expect("a status")
     }
 
     fn reason(status: &ConfigNamespaceStatus, changes: &[i64], is_own: bool) -> Option<DeliveryReason> {
@@ -244,8 +240,9 @@ mod tests {
 
     #[test]
     fn later_success_does_not_hide_a_held_failure() {
-        let failed = json!({"revision": 5, "contentRevision": 5, "message": "pods crash"});
-        let status = rolled_out(&json!({"failed": [failed], "held": [5]}));
+        let failed =
+            json!({"revision": 5, "firstRevision": 5, "source": "request a", "running": false, "failed": true});
+        let status = rolled_out(&json!({"changes": [failed]}));
         assert_eq!(oldest_relevant_revision(&status), Some(5));
         for is_own in [true, false] {
             assert_eq!(reason(&status, &[5, 7], is_own), Some(RolloutFailed));
@@ -256,10 +253,10 @@ mod tests {
 
     #[test]
     fn descendant_counts_only_if_a_change_reaches_it() {
-        let mut status = rolled_out(&json!({}));
-        status.rollouts[0].stages[0].untested = true;
+        let mut status = rolled_out(&json!({"untested": true}));
         assert_eq!(reason(&status, &[7], false), Some(Untested));
-        status.rollouts[0].stages[0].workloads[0].crash_loop = Some("it exits".to_owned());
+        let progress = status.watch_progress.as_mut().expect("progress");
+        progress.workloads[0].crash_loop = Some("it exits".to_owned());
         assert_eq!(reason(&status, &[7], false), Some(CrashLooping));
         assert_eq!(reason(&status, &[], false), None);
         assert_eq!(reason(&status, &[], true), Some(CrashLooping));

@@ -1,10 +1,7 @@
 //! Reports on a change that was undone or has expired.
 
-use std::ops::Range;
-
 use confman_crds::{ConfigNamespaceStatus, Delivery, DeliveryState};
 
-use super::legacy;
 use super::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report, return_report};
 use crate::rollout_phase::is_only_watched;
 use crate::runtime::conditions::DeliveryReason;
@@ -12,21 +9,13 @@ use crate::runtime::conditions::DeliveryReason;
 pub(crate) const EXPIRED_IN_QUEUE_MESSAGE: &str = "it expired while it was still queued, so the rollout never \
     delivered it. Submit it again, as urgent or with a longer expiresAfter";
 
-/// Reports the undo of a change, which was `live` from its publish until the undo. It is `Undone` only once the
-/// rollouts in `status` give pods the earlier values.
-pub(super) fn undo_report(
-    message: String,
-    live: &Range<i64>,
-    status: Option<&ConfigNamespaceStatus>,
-) -> DeliveryReport {
-    let revision = live.end;
+/// Reports the undo at the log index `revision`. It is `Undone` only once the rollouts in `status` give pods the earlier
+/// values.
+pub(super) fn undo_report(message: String, revision: i64, status: Option<&ConfigNamespaceStatus>) -> DeliveryReport {
     // A watch withholds nothing, so the undo has no rollout to wait for.
     let status = status.filter(|status| !is_only_watched(status));
-    let report = status.and_then(|status| {
-        let staged = legacy::without_returned(status, live);
-        let origin = ValueOrigin::Own;
-        change_report(&staged, PublishedChange { revision, origin })
-    });
+    let origin = ValueOrigin::Own;
+    let report = status.and_then(|status| change_report(status, PublishedChange { revision, origin }));
     let is_pending = |it: &DeliveryReport| {
         it.reason.needs_attention() || (it.reason.is_in_progress() && it.reason != DeliveryReason::Baking)
     };

@@ -41,11 +41,9 @@ const RESTART_FIELD_MANAGER: &str = "confman-rollout";
 /// Limit on the failure message that is sent with an undo. The nodes accept at most 2 KiB.
 const MAX_CAUSE_BYTES: usize = 2000;
 
-/// Deletes the `ConfigMap`s that are `previous` but neither `in_use` nor named in the spec. `before` is the progress that
-/// used them.
+/// Deletes the `ConfigMap`s that are `previous` but neither `in_use` nor named in the spec.
 pub(super) async fn delete_unused(
     owner: &RolloutOwner<'_>,
-    before: &[RolloutStatus],
     previous: &BTreeSet<String>,
     mut in_use: BTreeSet<String>,
 ) -> Result<(), Error> {
@@ -53,14 +51,7 @@ pub(super) async fn delete_unused(
     if previous.is_subset(&in_use) {
         return Ok(());
     }
-    // Also delete older snapshots, which are left behind if the operator stops after storing the status but before this
-    // cleanup.
-    let is_stale = |name: &str| {
-        before
-            .iter()
-            .any(|it| CopyKind::Snapshot.is_copy(&it.config_map_name, name))
-    };
-    let is_unused = |name: &str| !in_use.contains(name) && (previous.contains(name) || is_stale(name));
+    let is_unused = |name: &str| previous.contains(name) && !in_use.contains(name);
     config_map::delete_unused(owner.object, is_unused, owner.context).await
 }
 
@@ -76,7 +67,7 @@ pub(super) async fn execute(
     progress: &mut RolloutProgress,
 ) -> Result<bool, Error> {
     let (context, namespace) = (owner.context, owner.namespace());
-    progress.store(Some(&next), &mirrors, owner).await?;
+    progress.store(&next, &mirrors, owner).await?;
     for event in events::watch_events(old, &next) {
         context.publish_event(owner.object, event).await;
     }
@@ -130,7 +121,7 @@ pub(super) async fn execute(
             }
         }
 
-        progress.store(Some(&next), &mirrors, owner).await?;
+        progress.store(&next, &mirrors, owner).await?;
     }
 
     // The next plan can act on either at once: pods are restarted only after their `ConfigMap` is seen to be written.
@@ -250,7 +241,7 @@ async fn move_rollout(owner: &RolloutOwner<'_>, step: RolloutStep, own: &mut Rea
 
 /// Returns a message if the API server denied restarting `target`. A denial is not returned as an error, so that other
 /// workloads and undos proceed.
-pub(super) fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<String>, Error> {
+fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<String>, Error> {
     match response {
         Ok(()) => Ok(None),
         // The object was deleted or replaced meanwhile.
@@ -268,7 +259,7 @@ pub(super) fn restart_denial(target: &str, response: kube::Result<()>) -> Result
 
 /// Starts a rolling restart by setting the annotation of the pod template to `restart`, or removing it if that is
 /// empty. Does nothing for an Argo `Rollout`.
-pub(super) async fn set_restart_annotation(
+async fn set_restart_annotation(
     namespace: &str,
     workload: &WorkloadRef,
     uid: &str,
@@ -287,7 +278,7 @@ pub(super) async fn set_restart_annotation(
     api.patch_metadata(&workload.name, &params, &patch).await.map(drop)
 }
 
-pub(super) async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context) -> kube::Result<()> {
+async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context) -> kube::Result<()> {
     let api = context.namespaced_api::<Pod>(namespace);
     api.delete(name, &deletion::with_uid(Some(uid))).await.map(drop)
 }
@@ -299,7 +290,7 @@ fn find_request_name(context: &Context, id: &RequestId) -> String {
 }
 
 /// Asks the nodes to undo a request, and publishes an Event. Returns the nodes' message if they reject the undo.
-pub(super) async fn undo_request(
+async fn undo_request(
     owner: &RolloutOwner<'_>,
     id: &RequestId,
     digest: Digest,

@@ -1,4 +1,4 @@
-//! The input and output of the rollout planners.
+//! The input and output of the rollout planner.
 
 pub(super) mod facts;
 pub(super) mod groups;

@@ -1,4 +1,4 @@
-//! The observe step: reads publications, `ConfigMap`s, workloads, pods and metrics for the planners.
+//! The observe step: reads publications, `ConfigMap`s, workloads, pods and metrics for the planner.
 //!
 //! The *ledger* is the nodes' list of the changes that have not finished their rollout. A stage's *view* is the last
 //! good values plus the running changes that it gets, and the nodes *render* a view into the files of a projection. A
@@ -254,15 +254,8 @@ impl<'a> RolloutOwner<'a> {
         found: &mut StagedProjection,
     ) -> Result<(), Error> {
         if let Entry::Vacant(entry) = found.contents.entry(changes) {
-            let files = source::fetch_stage_files(
-                self.object,
-                projection,
-                &state.view,
-                entry.key(),
-                self.node_client,
-                self.context,
-            )
-            .await?;
+            let files =
+                source::fetch_stage_files(self.object, projection, &state.view, entry.key(), self.node_client).await?;
             // The last stage's `ConfigMap` may have deploys that the nodes lack so far. They are merged into every
             // view, so that no write reverts them.
             let shared = found

@@ -18,7 +18,7 @@
 mod assessment;
 mod baseline;
 pub(super) mod blame;
-pub(super) mod checks;
+mod checks;
 pub(super) mod config_maps;
 mod connection;
 mod copies;
@@ -31,7 +31,7 @@ mod isolation;
 mod members;
 mod mirror;
 mod monitor;
-mod pass;
+pub(super) mod pass;
 mod pod_names;
 mod restarts;
 mod selection;

@@ -1,8 +1,8 @@
 //! Reads and stores the fields of a `ConfigNamespace`'s status that the rollout controller owns.
 //!
 //! These are `status.watchProgress`, which has the progress of the nodes' ledger for rollouts and the watch alike, and
-//! `status.rollouts`, with one entry for each projection that is rolled out. The legacy planner keeps its whole state
-//! in them. `watchProgress.rollout` exists only if the ledger is in use.
+//! `status.rollouts`, with one entry for each projection that is rolled out. `watchProgress.rollout` exists only if the
+//! ledger is in use.
 
 pub(super) mod events;
 
@@ -62,27 +62,28 @@ impl RolloutProgress {
         self.rollouts.iter().find(|found| found.config_map_name == name)
     }
 
-    /// Stores `watch` if it is given, and replaces or adds each of `rollouts`.
+    /// Replaces or adds the entry of a projection, without storing it.
+    pub(super) fn set_rollout(&mut self, status: RolloutStatus) {
+        let mut stored = self.rollouts.iter_mut();
+        match stored.find(|old| old.config_map_name == status.config_map_name) {
+            Some(old) => *old = status,
+            None => self.rollouts.push(status),
+        }
+    }
+
+    /// Stores `watch`, and replaces or adds each of `rollouts`.
     pub(super) async fn store(
         &mut self,
-        watch: Option<&WatchProgress>,
+        watch: &WatchProgress,
         rollouts: &[RolloutStatus],
         owner: &RolloutOwner<'_>,
     ) -> Result<(), Error> {
-        let edit = |next: &mut Self| {
-            next.watch_progress = watch.cloned().or(next.watch_progress.take());
-            for status in rollouts {
-                match next
-                    .rollouts
-                    .iter_mut()
-                    .find(|old| old.config_map_name == status.config_map_name)
-                {
-                    Some(old) => old.clone_from(status),
-                    None => next.rollouts.push(status.clone()),
-                }
-            }
-        };
-        self.update_and_store(edit, owner).await
+        let mut next = self.clone();
+        next.watch_progress = Some(watch.clone());
+        for status in rollouts {
+            next.set_rollout(status.clone());
+        }
+        self.replace(next, owner).await
     }
 
     /// Whether the nodes' ledger runs the projections' rollouts and the watch too.
@@ -98,25 +99,23 @@ impl RolloutProgress {
         let spec = &owner.object.spec;
         let has_restart_stage = has_restart_stage(spec);
         let has_other_kind = spec.watch.is_some() || spec.projections.iter().any(|found| found.rollout.is_some());
-        let edit = |next: &mut Self| {
-            next.watch_progress.take_if(|progress| match &progress.rollout {
-                Some(own) if own.covers_all && has_other_kind => false,
-                Some(_) => spec.rollout.is_none(),
-                None => spec.watch.is_none(),
-            });
-            next.rollouts.retain(|status| {
-                let mut projections = spec.projections.iter();
-                projections.any(|found| {
-                    (found.rollout.is_some() || has_restart_stage) && found.config_map_name == status.config_map_name
-                })
-            });
-        };
-        self.update_and_store(edit, owner).await
+        let mut next = self.clone();
+        next.watch_progress.take_if(|progress| match &progress.rollout {
+            Some(own) if own.covers_all && has_other_kind => false,
+            Some(_) => spec.rollout.is_none(),
+            None => !has_other_kind,
+        });
+        next.rollouts.retain(|status| {
+            let mut projections = spec.projections.iter();
+            projections.any(|found| {
+                (found.rollout.is_some() || has_restart_stage) && found.config_map_name == status.config_map_name
+            })
+        });
+        self.replace(next, owner).await
     }
 
-    async fn update_and_store(&mut self, edit: impl FnOnce(&mut Self), owner: &RolloutOwner<'_>) -> Result<(), Error> {
-        let mut next = self.clone();
-        edit(&mut next);
+    /// Stores `next`, unless it is the same.
+    pub(super) async fn replace(&mut self, next: Self, owner: &RolloutOwner<'_>) -> Result<(), Error> {
         let api = owner
             .context
             .namespaced_api::<ConfigNamespace>(&owner.object.namespace().unwrap_or_default());

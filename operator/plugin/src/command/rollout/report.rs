@@ -3,7 +3,7 @@
 //! An *attempt* is the stage or bake that is running. The *unstaged* are applications that no stage can withhold a
 //! change from: they get it when it is published, and keep it if it fails. A rollout is *returning* while pods still
 //! have a change that was taken back, and a *watch* is a `spec.watch`, which withholds nothing. The nodes list the
-//! commands that the caller can run next; the `legacy_` methods derive those for nodes before 0.5.0.
+//! commands that the caller can run next.
 
 use confman_api::delivery::ActionKind;
 use confman_api::ids::Timestamp as NodeTime;
@@ -13,7 +13,7 @@ use confman_api::rollout::{
 use jiff::Timestamp;
 
 use crate::output::actions;
-use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::suggestion::shell_quote;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::request::waiting::is_returning;
 use crate::text::{comma_separated, excerpt, format_age, sanitize, shown_keys};
@@ -29,8 +29,6 @@ pub(super) struct Report<'a> {
     /// Whether suggested commands go through Kubernetes.
     pub(super) has_kubernetes: bool,
     pub(super) is_wide: bool,
-    /// Whether the nodes are too old to say what the caller can do.
-    pub(super) has_legacy_nodes: bool,
     pub(super) now: Timestamp,
 }
 
@@ -369,9 +367,6 @@ impl Report<'_> {
     }
 
     fn next_steps(&self) -> String {
-        if self.has_legacy_nodes {
-            return self.legacy_next_steps();
-        }
         let mut text = String::new();
         let failed = self.changes_in(RolloutChangeState::Failed);
         if failed.iter().any(|change| !change.is_activation) {
@@ -398,134 +393,6 @@ impl Report<'_> {
             text.push_str(&actions::describe(&action, self.has_kubernetes));
         }
         text
-    }
-
-    fn legacy_next_steps(&self) -> String {
-        let target = shell_quote(self.target);
-        let promote = |flags: &str| format!("rollout promote {target}{flags}");
-        let full = ("To skip all stages, two reviewers each run", promote(" --full"));
-        let queued = self.changes_in(RolloutChangeState::Queued);
-        let mut failed = self.changes_in(RolloutChangeState::Failed);
-        failed.retain(|change| !change.is_activation);
-
-        let mut steps = self.legacy_activation_steps();
-        if let Some(attempt) = &self.view.attempt {
-            if !self.has_kubernetes && !attempt.has_soaked && attempt.ends_at.is_some() {
-                steps.push(("To move on when the time is up", promote("")));
-            }
-
-            let purpose = match (attempt.has_soaked, attempt.stage.is_some()) {
-                (true, _) => "To move on",
-                (false, true) => "To skip the soak, two reviewers each run",
-                (false, false) => "To skip the bake, two reviewers each run",
-            };
-            steps.push((purpose, promote("")));
-            let is_last_stage = attempt.stage.as_ref() == self.view.stages.last();
-            if attempt.stage.is_some() && !(attempt.has_soaked && is_last_stage) {
-                steps.push(full);
-            }
-
-            let has_ended = attempt.has_soaked && attempt.ends_at.is_some_and(|end| to_jiff(end) <= self.now);
-            // The nodes refuse an abort after the bake.
-            if attempt.stage.is_some() || !has_ended {
-                steps.extend(self.legacy_abort_steps());
-            }
-        } else if !self.view.is_watch && queued.iter().any(|change| change.message.is_none()) {
-            let purpose = if self.has_kubernetes {
-                "To start without waiting for the operator"
-            } else {
-                "To start the rollout"
-            };
-            steps.push((purpose, promote("")));
-            steps.push(full);
-        }
-
-        // Newest first, because a later change of the same key keeps an earlier one from being undone.
-        for change in failed.iter().rev() {
-            steps.extend(self.legacy_ways_to_take_back(change));
-        }
-
-        let mut text = String::new();
-        if !failed.is_empty() {
-            text = line(STILL_PUBLISHED);
-            let (again, purpose) = if self.view.is_watch {
-                ("To watch them again", "To accept them, two reviewers each run")
-            } else {
-                (
-                    "To roll them out again",
-                    "To give them to everyone at once, two reviewers each run",
-                )
-            };
-            steps.push((again, format!("rollout retry {target}")));
-            steps.push((purpose, format!("rollout retry {target} --full")));
-        }
-
-        for (purpose, command) in steps {
-            text.push_str(&line(&format!("{purpose}:")));
-            text.push_str(&line(&format!("  {KUBECTL_CONFMAN} {command}")));
-        }
-        text
-    }
-
-    /// An activation is promoted by name, so that no other change moves with it.
-    fn legacy_activation_steps(&self) -> Vec<(&'static str, String)> {
-        let target = shell_quote(self.target);
-        let mut steps = Vec::new();
-        for change in self.view.changes.iter().filter(|change| change.is_activation) {
-            let Some(id) = change.id() else { continue };
-            if change.state != RolloutChangeState::Baking {
-                steps.push((
-                    "To move only the activation on",
-                    format!("rollout promote {target} --request {id}"),
-                ));
-            }
-            steps.push(("To end the activation", format!("undo {id}")));
-        }
-        steps
-    }
-
-    fn legacy_abort_steps(&self) -> Vec<(&'static str, String)> {
-        let abort = format!("rollout abort {}", shell_quote(self.target));
-        let mut served = self.changes_in(RolloutChangeState::RollingOut);
-        served.extend(self.changes_in(RolloutChangeState::Baking));
-        if self.view.is_watch {
-            let ordinary = served.into_iter().rev().filter(|change| !change.is_activation);
-            return ordinary
-                .flat_map(|change| self.legacy_ways_to_take_back(change))
-                .collect();
-        }
-        let (for_all, for_one) = if self.view.unstaged.is_empty() {
-            (
-                "To return all applications to the last good values",
-                "To take only this change from all applications",
-            )
-        } else {
-            (
-                "To return all but the unstaged to the last good values",
-                "To take only this change from all but the unstaged",
-            )
-        };
-        let has_one_state = served.first().map(|change| change.state) == served.last().map(|change| change.state);
-        if has_one_state && !self.view.changes.iter().any(|change| change.is_activation) {
-            return vec![(for_all, abort)];
-        }
-        served.retain(|change| !change.is_activation);
-        let ids = served.into_iter().filter_map(RolloutChangeView::id);
-        ids.map(|id| (for_one, format!("{abort} --request {id}"))).collect()
-    }
-
-    /// Returns the purposes and arguments of the commands that remove a failed change.
-    fn legacy_ways_to_take_back(&self, change: &RolloutChangeView) -> Vec<(&'static str, String)> {
-        let undo = "To undo it, within its undo window";
-        match (self.has_kubernetes, &change.request_name, &change.request_id) {
-            (true, Some(name), _) => vec![
-                (undo, format!("undo {}", shell_quote(name))),
-                ("To revert it, with a review", format!("revert {}", shell_quote(name))),
-            ],
-            (true, None, Some(_)) => vec![("To undo or revert a request that has no object", "ui".to_owned())],
-            (false, _, Some(id)) => vec![(undo, format!("undo {id}"))],
-            _ => Vec::new(),
-        }
     }
 }
 
@@ -607,7 +474,6 @@ mod tests {
             target: "shop",
             has_kubernetes,
             is_wide: false,
-            has_legacy_nodes: view.actions.is_empty(),
             now: "2026-01-02T12:00:00Z".parse().expect("a time"),
         };
         anstream::adapter::strip_str(&report.render()).to_string()
@@ -671,78 +537,44 @@ web-0          not yet
 READER       POD        LAST READ   HAS
 key:canary   <none>     60s ago     limit-2000
 key:web      10.0.0.7   10s ago     last good values
-
-To skip the soak, two reviewers each run:
-  kubectl confman rollout promote shop
-To skip all stages, two reviewers each run:
-  kubectl confman rollout promote shop --full
-To return all applications to the last good values:
-  kubectl confman rollout abort shop
 ";
         assert_eq!(render(&canary(), true), expected);
     }
 
     #[test]
-    fn soaked_stage_needs_one_publisher_and_skipping_needs_two() {
+    fn request_to_skip_is_shown_until_the_soak_is_over() {
         let mut view = canary();
         view["promotedBy"] = json!("user:ada");
         assert!(render(&view, true).contains("Promotion: user:ada asks to skip; a second reviewer"));
         view["attempt"]["hasSoaked"] = json!(true);
         let text = render(&view, true);
         assert!(text.contains("Waits for: a promotion; the soak is over"), "{text}");
-        assert!(text.contains("To move on:\n"), "{text}");
         assert!(!text.contains("Promotion:"), "{text}");
     }
 
     #[test]
-    fn nothing_is_left_to_skip_after_the_last_soak_or_to_abort_after_the_bake() {
-        let mut view = canary();
-        view["attempt"]["stage"] = json!("half");
-        view["attempt"]["hasSoaked"] = json!(true);
-        view["attempt"]["endsAt"] = json!("2026-01-02T11:59:00Z");
-        assert_eq!(
-            commands(&render(&view, false)),
-            ["rollout promote shop", "rollout abort shop"]
-        );
-        view["attempt"]["stage"] = Value::Null;
-        assert_eq!(commands(&render(&view, false)), ["rollout promote shop"]);
-    }
-
-    #[test]
-    fn activation_is_promoted_or_ended_by_name_and_never_aborted() {
+    fn failed_activation_stays_with_those_it_has_reached() {
         let mut view = held("Failed");
         view["changes"][0]["isActivation"] = json!(true);
         let text = render(&view, true);
         assert!(text.contains("those it has reached"), "{text}");
-        assert_eq!(commands(&text), ["rollout promote shop --request id-1", "undo id-1"]);
-
-        let mut view = canary();
-        view["changes"][0]["isActivation"] = json!(true);
-        let harm = json!({"index": 9, "namespace": "/shop", "keys": ["pool"], "state": "Baking"});
-        view["changes"] = json!([harm, view["changes"][0]]);
-        let text = render(&view, true);
-        let mut aborts = commands(&text);
-        aborts.retain(|command| command.contains("abort"));
-        assert_eq!(aborts, ["rollout abort shop --request write-9"]);
+        assert!(!text.contains(STILL_PUBLISHED), "{text}");
     }
 
     #[test]
-    fn bake_can_be_skipped_or_aborted() {
+    fn bake_selects_all_applications() {
         let mut view = canary();
         view["attempt"]["stage"] = Value::Null;
         view["attempt"]["isForEveryone"] = json!(true);
         let text = render(&view, true);
         assert!(text.contains("Selected:  all applications\n"), "{text}");
-        assert_eq!(commands(&text), ["rollout promote shop", "rollout abort shop"]);
     }
 
     #[test]
-    fn failed_change_is_named_as_each_mode_knows_it() {
+    fn failed_change_is_still_published_and_may_be_in_outdated_readers() {
         let text = render(&held("Failed"), true);
         assert!(text.contains("outdated values, perhaps a failed change"), "{text}");
-        let (retry, full) = ("rollout retry shop", "rollout retry shop --full");
-        assert_eq!(commands(&text), ["undo limit-2000", "revert limit-2000", retry, full]);
-        assert_eq!(commands(&render(&held("Failed"), false)), ["undo id-1", retry, full]);
+        assert!(text.contains(STILL_PUBLISHED), "{text}");
     }
 
     #[test]
@@ -757,24 +589,11 @@ To return all applications to the last good values:
     }
 
     #[test]
-    fn queued_change_can_start_unless_it_waits_for_an_ancestor() {
+    fn queued_change_says_that_it_waits_for_an_ancestor() {
         let mut view = held("Queued");
-        assert_eq!(commands(&render(&view, true))[0], "rollout promote shop");
         view["changes"][0]["message"] = json!("waits for the rollout of /");
         let text = render(&view, true);
         assert!(text.contains("limit-2000: waits for the rollout of /\n"), "{text}");
-        assert!(commands(&text).is_empty(), "{text}");
-    }
-
-    #[test]
-    fn without_kubernetes_a_publisher_moves_the_rollout() {
-        for (view, step) in [
-            (held("Queued"), "To start the rollout:"),
-            (canary(), "To move on when the time is up:"),
-        ] {
-            let text = render(&view, false);
-            assert!(text.contains(step) && !text.contains("operator"), "{text}");
-        }
     }
 
     #[test]
@@ -828,16 +647,5 @@ To return all applications to the last good values:
                 "{text}"
             );
         }
-    }
-
-    #[test]
-    fn watch_offers_an_undo_instead_of_an_abort() {
-        let mut view = canary();
-        view["isWatch"] = json!(true);
-        view["attempt"]["stage"] = Value::Null;
-        assert_eq!(
-            commands(&render(&view, true)),
-            ["rollout promote shop", "undo limit-2000", "revert limit-2000"]
-        );
     }
 }

@@ -10,8 +10,8 @@
 //! one entry for each projection that a rollout writes.
 //!
 //! If `covers_all` is set, the ledger also runs the projections' rollouts and the watch. Each entry of
-//! `status.rollouts` is then only a mirror of that progress, and all that is read from it here is why its `ConfigMap`
-//! cannot be written. Otherwise the ledger runs only `spec.rollout`, and `legacy.rs` reports on `status.rollouts`.
+//! `status.rollouts` is then only a mirror of that progress, and all that is read from it here is why a `ConfigMap` is
+//! not written. Otherwise the ledger runs only `spec.rollout`, and `handover.rs` reports on the rest.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ use crate::rollout_phase::{
 };
 use crate::runtime::conditions::DeliveryReason;
 
-const LEGACY_REPLACED_MESSAGE: &str = "it has failed; since then it was replaced, or two reviewers have let it through";
+const FAILED_AND_GONE_MESSAGE: &str = "it has failed; since then it was replaced, or two reviewers have let it through";
 
 /// How far a change has come. Among several changes, the greatest value decides what the workloads show.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -136,6 +136,9 @@ impl ReportBuilder {
             let is_latest = change.is_none_or(|change| rollout.latest.contains(&change.revision));
             self.add_finished(&ledger, &workloads, is_latest);
         }
+        if change.is_some() && progress == Progress::Finished {
+            self.add_deferred(status);
+        }
 
         if change.is_none() {
             self.add_namespace_state(&ledger);
@@ -168,6 +171,17 @@ impl ReportBuilder {
             let causes = status.rollouts.iter().filter_map(|mirror| mirror.blocked.clone());
             self.add(DeliveryReason::RolloutBlocked, "", causes);
         }
+    }
+
+    /// Adds the `ConfigMap`s that keep earlier files. They may lack a change that the ledger never had, such as one that
+    /// was accepted at the handover.
+    fn add_deferred(&mut self, status: &ConfigNamespaceStatus) {
+        let stages = status.rollouts.iter().flat_map(|mirror| &mirror.stages);
+        let waiting = stages.filter(|stage| stage.deferred).map(|stage| {
+            let name = &stage.config_map_name;
+            format!("ConfigMap {name} waits until the earlier stages are healthy")
+        });
+        self.add(DeliveryReason::RollingOut, "", waiting);
     }
 
     /// Adds the outcome of a finished change: `Untested` if it ran on no pod, or a stage had none, and otherwise
@@ -274,7 +288,7 @@ impl Ledger<'_> {
             Some((DeliveryReason::NotProjected, ONLY_SECRETS_MESSAGE))
         } else if !self.rollout.covers_all {
             let is_replaced = is_finished && self.watch.replaced.contains(&change.revision);
-            is_replaced.then_some((DeliveryReason::Replaced, LEGACY_REPLACED_MESSAGE))
+            is_replaced.then_some((DeliveryReason::Replaced, FAILED_AND_GONE_MESSAGE))
         } else if change.is_replaced(&self.watch.replaced, is_finished) {
             Some((DeliveryReason::Replaced, REPLACED_MESSAGE))
         } else {

@@ -2,7 +2,7 @@
 
 use confman_api::ids::NamespacePath;
 use confman_api::projection::Publication;
-use confman_crds::ConfigNamespaceStatus;
+use confman_crds::{ConfigNamespaceStatus, StageStatus};
 use serde_json::{Value, json};
 
 use crate::controllers::delivery::below::{Descendant, inheriting_part, wait_for_undo};
@@ -17,17 +17,17 @@ use crate::runtime::conditions::DeliveryReason::{
     Undone, Untested,
 };
 
-fn workload(name: &str, state: &str, updated: i32) -> Value {
+pub(super) fn workload(name: &str, state: &str, updated: i32) -> Value {
     json!({"kind": "Deployment", "name": name, "stage": name, "state": state, "updated": updated, "desired": 2,
         "restart": {"values": "a"}})
 }
 
-fn pending(running: bool, failed: bool) -> Value {
+pub(super) fn pending(running: bool, failed: bool) -> Value {
     json!([{"revision": 7, "firstRevision": 7, "source": "request a", "running": running, "failed": failed}])
 }
 
 /// Returns a status whose newest change is 7. Its mirror is outdated and shows a failure, which no report may use.
-fn status(fields: &Value, workloads: &[Value]) -> ConfigNamespaceStatus {
+pub(super) fn status(fields: &Value, workloads: &[Value]) -> ConfigNamespaceStatus {
     let mut rollout = json!({"revision": 7, "attempt": 0, "failedAttempt": 0, "coversAll": true, "latest": [7]});
     for (name, value) in fields.as_object().expect("an object") {
         rollout[name] = value.clone();
@@ -72,6 +72,19 @@ fn each_change_shows_its_own_stages() {
         [Delivered, RolloutBlocked, RolloutBlocked]
     );
     assert_eq!(worst_phase(&status), Some(RolloutPhase::Blocked));
+}
+
+#[test]
+fn finished_change_is_not_delivered_while_a_config_map_is_deferred() {
+    let mut status = status(&json!({}), &[workload("main", "Delivered", 2)]);
+    status.rollouts[0].stages.push(StageStatus {
+        config_map_name: "shop".to_owned(),
+        deferred: true,
+        ..StageStatus::default()
+    });
+    let found = report(&status, 7);
+    assert_eq!(found.reason, RollingOut);
+    assert!(found.message.starts_with("ConfigMap shop waits"), "{found:?}");
 }
 
 #[test]
@@ -133,8 +146,8 @@ fn undo_waits_for_returning_pods_here_and_below() {
         let mut main = workload("main", "Delivered", 2);
         main["restart"]["returning"] = json!(returning);
         let status = status(&json!({}), &[main]);
-        assert_eq!(undo_report(String::new(), &(5..7), Some(&status)).reason, here);
-        assert_eq!(undo_report(String::new(), &(7..9), Some(&status)).reason, Queued);
+        assert_eq!(undo_report(String::new(), 7, Some(&status)).reason, here);
+        assert_eq!(undo_report(String::new(), 9, Some(&status)).reason, Queued);
         assert_eq!(worst_phase(&status), Some(phase));
         let path = NamespacePath::parse("/a/b").expect("a path");
         let below = [Descendant { path, status }];
@@ -156,7 +169,7 @@ fn watch_withholds_nothing() {
     assert_eq!(summary(&watched(false), 7), "Baking: watch Soaking");
     let failed = watched(true);
     assert!(report(&failed, 7).message.starts_with("request a has failed"));
-    assert_eq!(undo_report(String::new(), &(7..9), Some(&failed)).reason, Undone);
+    assert_eq!(undo_report(String::new(), 9, Some(&failed)).reason, Undone);
     assert!(!was_still_queued(&report(&failed, 9), Some(&failed), false));
     assert_eq!(watch_name(&failed.watch_progress.expect("progress")), "watch");
 }

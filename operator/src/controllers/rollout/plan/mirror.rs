@@ -2,8 +2,8 @@
 //! console.
 //!
 //! `pass.progress` is `status.watchProgress`, which has the real state, and `pass.own` is its record of the nodes'
-//! ledger. `status.rollouts` repeats that for each projection, in the fields that the legacy planner uses, so some
-//! names differ: `deferred` lists the queued changes, `withheld` those with only secrets, and `held` the failed ones.
+//! ledger. `status.rollouts` repeats that for each projection, in part under other names: `deferred` lists the queued
+//! changes, `withheld` those with only secrets, and `held` the failed ones.
 //! Each of its *stages* stands for one `ConfigMap`. Changes are identified by their log index, or `revision`.
 
 use confman_api::rollout::{CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};

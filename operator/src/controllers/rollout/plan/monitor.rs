@@ -297,7 +297,7 @@ impl<'a> Pass<'a> {
                 .members
                 .iter()
                 .flat_map(Member::pods)
-                .any(|pod| selection::has_new_address(self.observed, attempt, pod));
+                .any(|pod| selection::has_new_address(attempt, pod));
         let mut lacking = self
             .members
             .iter()

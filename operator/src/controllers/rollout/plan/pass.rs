@@ -34,7 +34,7 @@ pub(super) struct Pass<'a> {
 }
 
 /// Adds `index` to `indexes` or removes it, keeping the newest.
-pub(super) fn set_listed(indexes: &mut Vec<i64>, index: i64, is_listed: bool) {
+pub(crate) fn set_listed(indexes: &mut Vec<i64>, index: i64, is_listed: bool) {
     indexes.retain(|other| *other != index);
     indexes.extend(is_listed.then_some(index));
     indexes.sort_unstable();

@@ -68,14 +68,10 @@ pub(super) fn select(observed: &Observed<'_>, members: &[Member<'_>], now: Times
     selected
 }
 
-/// Whether the nodes know a selected pod by an address that it no longer has. Older nodes do not tell addresses,
-/// but nor do they have stages with `restart`, which choose a pod before it has one.
-pub(super) fn has_new_address(observed: &Observed<'_>, attempt: &AttemptView, pod: &Pod) -> bool {
+/// Whether a selected pod has other addresses than those by which the nodes know it.
+pub(super) fn has_new_address(attempt: &AttemptView, pod: &Pod) -> bool {
     let mut known = attempt.pods.iter().filter(|known| known.uid == pod.uid);
-    !pod.addresses.is_empty()
-        && known.any(|known| {
-            (observed.plan.has_restart_stage() || !known.addresses.is_empty()) && known.addresses != pod.addresses
-        })
+    !pod.addresses.is_empty() && known.any(|known| known.addresses != pod.addresses)
 }
 
 /// Records in `own` which readers have fetched the changes, because the nodes forget that when they restart. Returns
@@ -96,7 +92,7 @@ pub(super) fn record_fetches(
         };
         for pod in member.pods().iter().filter(is_due) {
             // A selected pod with a new address must fetch again, since the nodes may no longer recognise it.
-            let is_known = pod.is_in(&known) && (attempt.is_for_everyone || !has_new_address(observed, attempt, pod));
+            let is_known = pod.is_in(&known) && (attempt.is_for_everyone || !has_new_address(attempt, pod));
             if is_known || observed.reads_of(pod).any(|read| read.has_changes) {
                 own.fetched.push(pod.short_uid());
             } else if pod.state != PodState::Terminating && !pod.is_in(&own.excluded) {

@@ -36,11 +36,10 @@ pub(super) fn find(
         has_only_files && is_own && closest == Some(Reach::Unused)
     };
     let keys: Vec<_> = change.keys.iter().filter(is_unused).collect();
-    // Older nodes list no deletions, or no keys at all.
     let listed = change.keys.iter().chain(&change.deleted_keys);
-    let is_listed = change.projected_keys > 0 && listed.clone().count() == change.projected_keys;
-    let gets_nothing =
-        |member: &&Member<'_>| is_listed && listed.clone().all(|key| reach(observed, member, key) != Reach::Used);
+    let gets_nothing = |member: &&Member<'_>| {
+        change.projected_keys > 0 && listed.clone().all(|key| reach(observed, member, key) != Reach::Used)
+    };
     let workloads: Vec<_> = readers()
         .filter(gets_nothing)
         .map(|member| member.name.to_string())
