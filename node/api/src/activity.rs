@@ -44,7 +44,7 @@ pub struct ActivityView {
     /// The request that was published or undone. Absent if the caller may not read `namespace`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<ActivityRequest>,
-    /// The old and new settings, from cluster version 4 on. Absent if the caller may not read `namespace`.
+    /// The old and new settings. Absent if the caller may not read `namespace`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<SettingsDiffView>,
     /// The changed keys, in the request's order. Only `config.` actions have values.

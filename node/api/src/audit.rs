@@ -231,7 +231,7 @@ pub struct AuditEventSchema {
     change: Option<AuditChangeSchema>,
     /// The publish request that the event belongs to.
     workflow: Option<AuditWorkflowSchema>,
-    /// With `values=true`: the old and new settings, from cluster version 4 on. Not hashed.
+    /// With `values=true`: the old and new settings. Not hashed.
     settings: Option<SettingsDiffView>,
     /// With `detail=true`: what the event records. Not hashed.
     detail: Option<AuditDetail>,

@@ -95,8 +95,7 @@ pub struct MemberReportView {
     pub lag: u64,
     /// Disk usage of the member's volume.
     pub disk: DiskView,
-    /// Whether the member's files may still have what an erasure, re-encryption or retention removes. Members before
-    /// 0.5.0 do not report it.
+    /// Whether the member's files may still have what an erasure, re-encryption or retention removes.
     #[serde(default)]
     pub is_purge_pending: bool,
     /// Free space that the member lacks to purge its files, in bytes. It resumes once it has that.

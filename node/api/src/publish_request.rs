@@ -239,7 +239,7 @@ impl WaitingView {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReviewView {
-    /// ID of the request that this one takes back. Recorded from cluster version 7.
+    /// ID of the request that this one takes back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub reverts: Option<RequestId>,

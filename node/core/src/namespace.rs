@@ -63,7 +63,7 @@ pub struct HistoryRetention {
     pub days: u32,
     /// Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
     /// requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-    /// Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+    /// Default: false, which applies the limits only when a key is published.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all_copies: bool,
 }

@@ -50,7 +50,7 @@ pub struct ApproverRule {
     #[cfg_attr(feature = "openapi", schema(default = 1, minimum = 1, maximum = 16))]
     pub count: u8,
     /// Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
-    /// role `viewer`, and never count towards `minApprovers`. Needs cluster version 5.
+    /// role `viewer`, and never count towards `minApprovers`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "openapi", schema(default = false))]
     pub machines: bool,
@@ -82,7 +82,6 @@ pub struct PullRequestSource {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_set: Option<String>,
     /// Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
-    /// Needs cluster version 4.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values_path: Option<String>,
     /// How many approvals must be given in Confman, whatever the pull requests got.

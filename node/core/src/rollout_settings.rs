@@ -44,7 +44,7 @@ pub struct RolloutSettings {
     /// The health watch that runs after a publish, without restarting any pods.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub watch: Option<WatchRules>,
-    /// The staged delivery to HTTP readers. Needs cluster version 4.
+    /// The staged delivery to HTTP readers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollout: Option<ReaderRules>,
 }

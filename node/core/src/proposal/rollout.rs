@@ -102,7 +102,7 @@ pub struct DecideRollout {
     pub revision: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
-    /// The change that the decision is about: its request, or `write-INDEX`. Needs cluster version 5.
+    /// The change that the decision is about: its request, or `write-INDEX`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<RequestId>,
     /// The changes that the leader has validated: those to start or, after an abort, those that may keep running.

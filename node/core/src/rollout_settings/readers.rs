@@ -40,10 +40,10 @@ pub struct ReaderStageRules {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::openapi::PodCountSchema>, inline))]
     pub pods: Option<PodCount>,
-    /// Whether `pods` counts for each workload, rather than for all of them together. Needs cluster version 5.
+    /// Whether `pods` counts for each workload, rather than for all of them together.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub per_workload: bool,
-    /// Whether the stage's workloads read only at start-up, so that their pods are replaced. Needs cluster version 5.
+    /// Whether the stage's workloads read only at start-up, so that their pods are replaced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restart: bool,
     /// Subjects that get the change, such as `key:canary`.
