@@ -190,9 +190,9 @@ func (s store) recordSnapshot(t *testing.T) {
 		workloads := []fields{{"kind": "Deployment", "name": stage.name}}
 		stages = append(stages, fields{"name": stage.name, "configMapName": stage.configMap, "workloads": workloads})
 	}
-	safeguards := fields{"rollouts": fields{"web-files": fields{"stages": rules}}}
+	rollouts := fields{"web-files": fields{"stages": rules}}
 	governance := fields{"roles": fields{"viewer": []string{"user:system:confman-courier"}}}
-	r.createOverHTTP(fields{"labels": fields{"confman.io/safeguards": toJSON(safeguards)}, "governance": governance})
+	r.createOverHTTP(fields{"rollouts": rollouts, "governance": governance})
 
 	for _, role := range []string{"confman-projector", "confman-rollout"} {
 		r.kubectl("create", "rolebinding", role, "--clusterrole="+role, "--serviceaccount=confman-system:confman-operator")

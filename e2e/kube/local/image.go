@@ -94,8 +94,6 @@ func writeFiles(reference string, files map[string]content, entry []string, arch
 	if err != nil {
 		return err
 	}
-	// Tests use this for the settings of a program that no manifest can give it.
-	environment = append(environment, strings.Fields(os.Getenv("CONFMAN_IMAGE_ENV"))...)
 	configuration, err := json.Marshal(map[string]any{
 		"architecture": runtime.GOARCH, "os": "linux", "created": time.Unix(0, 0).UTC(),
 		"config": map[string]any{"Entrypoint": entry, "User": nobody, "WorkingDir": "/", "Env": environment},

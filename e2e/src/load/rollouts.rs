@@ -108,10 +108,9 @@ async fn measure_round(options: &RolloutOptions, binary: &Path, dir: &Path) -> a
     Ok(([plain_rate, plain_ms, plain_mib], [staged_rate, staged_ms, staged_mib]))
 }
 
-pub(super) fn rollout_labels() -> Value {
+pub(super) fn canary_rollout() -> Value {
     let stage = json!({"name": "canary", "readers": ["key:canary"], "soak": "1h"});
-    let rollout_settings = json!({"rollout": {"stages": [stage], "bake": "1h"}});
-    json!({"confman.io/safeguards": rollout_settings.to_string()})
+    json!({"stages": [stage], "bake": "1h"})
 }
 
 /// Returns an application's reads of one key per second: without a rollout, and while one withholds a change of that key.
@@ -140,7 +139,7 @@ async fn measure_reads(options: &RolloutOptions, node: &Options) -> anyhow::Resu
 async fn add_rollout(nodes: &LocalNodes) -> anyhow::Result<()> {
     let path = format!("/api/v1/namespaces{READ_NAMESPACE}");
     let mut namespace = get(&nodes.http[0], &nodes.api_key, &path).await?;
-    namespace["settings"]["labels"] = rollout_labels();
+    namespace["settings"]["rollout"] = canary_rollout();
     let credential = format!("x-api-key: {}", nodes.api_key);
     let request = post(&path, &credential, &namespace["settings"]).replacen("POST", "PUT", 1);
     let mut connection = Connection::open(&nodes.http[0]).await?;
@@ -169,8 +168,8 @@ async fn measure_publishes(
     let address = &nodes.http[0];
     super::namespaces::create(address, &nodes.api_key).await?;
     let credential = format!("x-api-key: {}", nodes.api_key);
-    let labels = if has_rollouts { rollout_labels() } else { json!({}) };
-    let settings = json!({"governance": {"inherit": true}, "labels": labels});
+    let rollout = has_rollouts.then(canary_rollout);
+    let settings = json!({"governance": {"inherit": true}, "rollout": rollout});
     let mut connection = Connection::open(address).await?;
     for number in 0..options.children {
         let child = json!({"path": format!("{REVIEWED_NAMESPACE}/{number}"), "settings": settings});

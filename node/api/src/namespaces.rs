@@ -204,7 +204,10 @@ pub struct CreateNamespaceBody {
     #[schema(value_type = String)]
     pub path: NamespacePath,
     /// The namespace's initial settings.
-    #[serde(deserialize_with = "document::deserialize_request")]
+    #[serde(
+        serialize_with = "document::serialize_request",
+        deserialize_with = "document::deserialize_request"
+    )]
     #[schema(value_type = NamespaceSettingsSchema)]
     pub settings: NamespaceSettings,
 }

@@ -236,6 +236,18 @@ impl NamespaceSettings {
             .unwrap_or_default()
     }
 
+    /// Takes over the text in which `stored` holds the same rollout rules. Another text would count as a change, and
+    /// be validated again.
+    pub fn keep_rollout_text(&mut self, stored: &Self) {
+        let rules = self.rollout_settings();
+        if let Some(text) = stored.labels.get(SAFEGUARDS_LABEL)
+            && !rules.is_empty()
+            && rules == stored.rollout_settings()
+        {
+            self.labels.insert(SAFEGUARDS_LABEL.to_owned(), text.clone());
+        }
+    }
+
     /// Replaces the rules of the namespace's rollouts and watch.
     pub(crate) fn set_rollout_settings(&mut self, rollout_settings: &RolloutSettings) {
         if rollout_settings.is_empty() {

@@ -342,11 +342,6 @@ impl SchemaSet {
         limit_violations(violations)
     }
 
-    /// Returns true if `violation` forbids the change itself (immutable or deprecated), regardless of the new value.
-    pub fn is_transition_violation(violation: &Violation) -> bool {
-        [confman::IMMUTABLE, confman::DEPRECATED].contains(&violation.keyword.as_str())
-    }
-
     /// Checks a change of `key` against its immutable and deprecated rules.
     fn check_transition(
         &self,

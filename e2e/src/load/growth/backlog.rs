@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::session::{Session, VIEWER, action_path};
 use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
 use crate::load::application::VALUE_BYTES;
-use crate::load::rollouts::rollout_labels;
+use crate::load::rollouts::canary_rollout;
 
 const TEAM: &str = "/team";
 const ROLLOUT: &str = "rollouts/team";
@@ -130,8 +130,8 @@ impl Backlog {
     }
 
     async fn create_namespace(&mut self, path: &str, governance: Value, has_rollout: bool) -> anyhow::Result<()> {
-        let labels = if has_rollout { rollout_labels() } else { json!({}) };
-        let body = json!({"path": path, "settings": {"governance": governance, "labels": labels}});
+        let rollout = has_rollout.then(canary_rollout);
+        let body = json!({"path": path, "settings": {"governance": governance, "rollout": rollout}});
         self.session.post(AUTHOR, "namespaces", &body).await?;
         Ok(())
     }

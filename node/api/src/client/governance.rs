@@ -2,7 +2,7 @@
 //! schemas.
 
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{NamespaceSettings, RoleAssignments, SchemaBinding, Workflow};
+use confman_core::namespace::{NamespaceSettings, RoleAssignments, SchemaBinding, SettingsDocument, Workflow};
 use confman_core::review_rules::ReviewRules;
 use confman_core::webhook::WebhookTarget;
 use reqwest::{Method, StatusCode};
@@ -52,7 +52,8 @@ impl Client {
         settings: &NamespaceSettings,
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
-        self.put_subresource(namespace, ALL_SETTINGS, settings, expected).await
+        let document = SettingsDocument::for_request(settings);
+        self.put_subresource(namespace, ALL_SETTINGS, &document, expected).await
     }
 
     /// Like [`Self::request_namespace_deletion`], without saying whether the deletion awaits approval.

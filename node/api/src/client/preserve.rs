@@ -96,7 +96,7 @@ fn identity(element: &Value) -> &Value {
 
 #[cfg(test)]
 mod tests {
-    use confman_core::namespace::NamespaceSettings;
+    use confman_core::namespace::{NamespaceSettings, SettingsDocument};
     use serde_json::json;
 
     use super::*;
@@ -121,6 +121,36 @@ mod tests {
             json!({"requireApproval": true, "minApprovers": 2, "publish": "nightly", "quorum": 2})
         );
         assert_eq!(governance["freeze"], Value::Null);
+    }
+
+    #[test]
+    fn rollout_is_sent_only_as_a_field() {
+        let rollout = json!({"stages": [{"name": "canary", "zones": 2}]});
+        let current = json!({"quota": 3, "governance": {}, "rollout": rollout, "safeguardsDigest": "read",
+            "labels": {"confman.io/safeguards": json!({"rollout": rollout}).to_string()}});
+        let shown: SettingsDocument = tolerant::from_slice(current.to_string().as_bytes()).expect("settings");
+        let mut wanted = shown.into_shown();
+        let send = |wanted: &NamespaceSettings| {
+            let body = with_unknown(&current, &SettingsDocument::for_request(wanted));
+            let body = body.expect("no conflict").expect("a body");
+            assert!(!body.to_string().contains("safeguards"), "{body}");
+            body
+        };
+
+        assert_eq!(send(&wanted)["rollout"], rollout);
+        wanted.labels.clear();
+        assert_eq!(send(&wanted)["rollout"], Value::Null);
+    }
+
+    #[test]
+    fn stored_form_of_the_settings_keeps_the_rollout_field() {
+        let current = json!({"governance": {}, "rollout": {"stages": [{"name": "canary"}]}});
+        let mut wanted: NamespaceSettings = tolerant::from_slice(current.to_string().as_bytes()).expect("settings");
+        wanted.description = Some("Cards".to_owned());
+
+        let body = with_unknown(&current, &wanted).expect("no conflict").expect("a body");
+
+        assert_eq!(body["rollout"], current["rollout"]);
     }
 
     #[test]

@@ -12,6 +12,10 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     SettingsDocument::deserialize(deserializer).map(SettingsDocument::into_shown)
 }
 
+pub(super) fn serialize_request<S: Serializer>(settings: &NamespaceSettings, serializer: S) -> Result<S::Ok, S::Error> {
+    SettingsDocument::for_request(settings).serialize(serializer)
+}
+
 pub(super) fn deserialize_request<'de, D: Deserializer<'de>>(deserializer: D) -> Result<NamespaceSettings, D::Error> {
     let document = SettingsDocument::deserialize(deserializer)?;
     document.into_requested().map_err(D::Error::custom)

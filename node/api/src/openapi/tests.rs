@@ -40,7 +40,10 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     NamespaceSettings {
         display_name: Some("Payments".to_owned()),
         description: Some("Cards".to_owned()),
-        labels: BTreeMap::from([(SAFEGUARDS_LABEL.to_owned(), full_rollout_settings().to_string())]),
+        labels: BTreeMap::from([
+            (SAFEGUARDS_LABEL.to_owned(), full_rollout_settings().to_string()),
+            ("owner".to_owned(), "payments".to_owned()),
+        ]),
         webhooks: vec![serde_json::from_value(webhook).expect("a target")],
         rollout_settings_cache: RolloutSettingsCache::default(),
         governance: Governance {
@@ -133,9 +136,10 @@ fn settings_schemas_match_serialized_fields() {
         let settings = full_settings(schema);
         let shown = SettingsDocument::from(&settings);
         collect_field_names(&json!(shown), false, &mut set);
-        assert_eq!(shown.into_requested(), Ok(settings));
+        let mut requested = shown.into_requested().expect("settings");
+        requested.keep_rollout_text(&settings);
+        assert_eq!(requested, settings);
     }
-    set.remove(SAFEGUARDS_LABEL);
     assert_eq!(described, set);
 }
 

@@ -18,7 +18,7 @@ async function decide(page: Page, label: string): Promise<void> {
 
 test("a change is promoted, aborted and retried, and two people skip its soak", async ({ node, open }) => {
   const governance = { workflow: { minApprovers: 1 }, roles: { viewer: ["user:dev/vic"] } };
-  const settings = { labels: { "confman.io/safeguards": JSON.stringify(SAFEGUARDS) }, governance };
+  const settings = { ...SAFEGUARDS, governance };
   await node.call("ada", "POST", "/namespaces", { path: "/staged", settings });
   const { id } = await node.publish("/staged", { limit: 5 });
 

@@ -136,7 +136,7 @@ impl AuditEvent {
     }
 
     /// Whether it initialises a cluster that has an owner, or names the owner's successor.
-    pub fn names_owner(&self) -> bool {
+    fn names_owner(&self) -> bool {
         (self.action == AuditAction::ClusterInitialised || self.is_update_by_nodes())
             && self.comment.as_deref().is_some_and(|it| it.starts_with(REVIEW_IS_OFF))
     }

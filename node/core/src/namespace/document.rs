@@ -1,8 +1,7 @@
 //! The settings of a namespace as the public API shows and accepts them, with the rollout settings as fields.
 //!
-//! Rollout settings are stored in their label, which programs also read and write, so a response has them in both forms. It
-//! also has their digest. When the document comes back, the form that no longer matches the digest is the edited one.
-//! The stored rules could not tell that: removing one form looks the same as sending the other a second time.
+//! Rollout settings are stored in a label, which the document leaves out. A document that a node of 0.9 showed also has
+//! the label and a digest, and is accepted only while both forms say the same.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{Governance, NamespaceSettings};
-use crate::digest::Digest;
+use crate::canonical_json::canonical_json;
 use crate::rollout_settings::{
     InvalidRolloutSettings, RolloutSettingsCache, SAFEGUARDS_LABEL, UncheckedRolloutSettings,
 };
@@ -47,34 +46,49 @@ pub struct SettingsDocument {
     #[serde(default, skip_serializing_if = "Value::is_null")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::rollout_settings::WatchRules>, inline))]
     watch: Value,
-    /// Digest of `rollout`, `rollouts` and `watch` as they were read. The label `confman.io/safeguards` repeats those
-    /// fields as JSON text; send the digest back unchanged, and the form that you edited or removed takes effect.
+    // Serialized again, or the client would restore it as an unknown member. To a node of 0.9, the digest without the
+    // label means that the rollout settings are removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>))]
-    safeguards_digest: Option<Digest>,
+    #[cfg_attr(feature = "openapi", schema(ignore))]
+    safeguards_digest: Option<String>,
 }
 
 impl From<&NamespaceSettings> for SettingsDocument {
     fn from(settings: &NamespaceSettings) -> Self {
-        let rollout_settings = settings.rollout_settings();
-        let has_label = settings.labels.contains_key(SAFEGUARDS_LABEL);
-        let mut fields = json!(rollout_settings);
+        let mut fields = json!(settings.rollout_settings());
+        let mut labels = settings.labels.clone();
+        labels.remove(SAFEGUARDS_LABEL);
         Self {
             display_name: settings.display_name.clone(),
             description: settings.description.clone(),
-            labels: settings.labels.clone(),
+            labels,
             webhooks: settings.webhooks.clone(),
             governance: settings.governance.clone(),
             rollout: fields["rollout"].take(),
             rollouts: fields["rollouts"].take(),
             watch: fields["watch"].take(),
-            safeguards_digest: has_label.then(|| Digest::of_canonical(&rollout_settings)),
+            safeguards_digest: None,
         }
     }
 }
 
 impl SettingsDocument {
-    /// The settings that a request asks for. The label keeps its text unless the fields change the rules.
+    /// The document that asks for `settings`. It keeps the rules that this release does not understand, so that the
+    /// node applies or refuses them.
+    pub fn for_request(settings: &NamespaceSettings) -> Self {
+        let mut document = Self::from(settings);
+        let Some(label) = settings.labels.get(SAFEGUARDS_LABEL) else {
+            return document;
+        };
+        if let Ok(fields) = serde_json::from_str::<UncheckedRolloutSettings>(label) {
+            (document.rollout, document.rollouts, document.watch) = (fields.rollout, fields.rollouts, fields.watch);
+        } else {
+            document.labels.insert(SAFEGUARDS_LABEL.to_owned(), label.clone());
+        }
+        document
+    }
+
+    /// The settings that a request asks for.
     pub fn into_requested(mut self) -> Result<NamespaceSettings, InvalidRolloutSettings> {
         let unchecked = UncheckedRolloutSettings {
             rollout: self.rollout.take(),
@@ -82,26 +96,34 @@ impl SettingsDocument {
             watch: self.watch.take(),
         };
         let fields = unchecked.parse()?;
-        let as_read = self.safeguards_digest;
-        let mut settings = self.into_shown();
-        let in_fields = Digest::of_canonical(&fields);
-        let in_label = Digest::of_canonical(&settings.rollout_settings());
-
-        let are_fields_edited = as_read.map_or(!fields.is_empty(), |digest| digest != in_fields);
-        if !are_fields_edited || in_fields == in_label {
-            return Ok(settings);
-        }
-        let is_label_edited = settings.labels.contains_key(SAFEGUARDS_LABEL) && as_read != Some(in_label);
-        if is_label_edited {
-            let detail = format!("{SAFEGUARDS_LABEL} contradicts rollout, rollouts or watch; edit only one form");
+        let forms_agree = match self.labels.get(SAFEGUARDS_LABEL) {
+            Some(label) => serde_json::from_str::<UncheckedRolloutSettings>(label)
+                .is_ok_and(|in_label| in_label.parse().is_ok_and(|in_label| in_label == fields)),
+            None => self.safeguards_digest.is_none() || fields.is_empty(),
+        };
+        if !forms_agree {
+            let detail = format!(
+                "set the fields rollout, rollouts and watch, and send neither the label {SAFEGUARDS_LABEL} nor \
+                 safeguardsDigest"
+            );
             return Err(InvalidRolloutSettings::new("labels", detail));
         }
+        let mut settings = self.into_shown();
         settings.set_rollout_settings(&fields);
         Ok(settings)
     }
 
-    /// The settings that a response shows. There, the fields only repeat the label.
-    pub fn into_shown(self) -> NamespaceSettings {
+    /// The settings that a response shows, including the rules that only a newer release understands.
+    pub fn into_shown(mut self) -> NamespaceSettings {
+        let mut fields = BTreeMap::from([
+            ("rollout", self.rollout),
+            ("rollouts", self.rollouts),
+            ("watch", self.watch),
+        ]);
+        fields.retain(|_, value| !value.is_null());
+        if !fields.is_empty() {
+            self.labels.insert(SAFEGUARDS_LABEL.to_owned(), canonical_json(&fields));
+        }
         NamespaceSettings {
             display_name: self.display_name,
             description: self.description,

@@ -1,4 +1,4 @@
-//! Tests that rollout rules are validated, and that their fields and their label describe the same rules.
+//! Tests that rollout rules are validated, and that the API has them only as fields.
 
 use confman_core::cluster::NEWEST_VERSION;
 use confman_core::cluster_version::Feature;
@@ -65,7 +65,9 @@ fn stored_invalid_rules_do_not_block_other_updates() {
         world.raise_version(NEWEST_VERSION);
         let mut document = json!(SettingsDocument::from(&labelled(&label)));
         document["description"] = json!("Cards");
-        let result = put(&mut world, requested(document).expect("settings"));
+        let mut settings = requested(document).expect("settings");
+        settings.keep_rollout_text(&labelled(&label));
+        let result = put(&mut world, settings);
         assert!(
             matches!(result, Ok(Outcome::NamespaceDeclared { .. })),
             "{label}: {result:?}"
@@ -79,26 +81,23 @@ fn requested(document: Value) -> Result<NamespaceSettings, InvalidRolloutSetting
 }
 
 #[test]
-fn edited_form_of_the_rules_wins() {
-    let stored = labelled(&stage("old"));
-    let shown = json!(SettingsDocument::from(&stored));
-    assert_eq!(requested(shown.clone()), Ok(stored));
+fn label_or_digest_in_a_request_must_agree_with_the_fields() {
     let (old, new) = (Some("old"), Some("new"));
-    for (was_read, label, field, expected) in [
-        (true, new, old, Ok(new)),
-        (true, old, new, Ok(new)),
-        (true, new, new, Ok(new)),
-        (true, None, new, Ok(new)),
-        (true, None, old, Ok(None)),
-        (true, old, None, Ok(None)),
-        (true, new, Some("other"), Err("labels")),
-        (false, old, None, Ok(old)),
-        (false, None, old, Ok(old)),
+    for (has_digest, label, field, expected) in [
+        (false, None, new, Ok(new)),
+        (false, None, None, Ok(None)),
+        (false, old, old, Ok(old)),
+        (false, old, None, Err("labels")),
         (false, old, new, Err("labels")),
+        (true, old, old, Ok(old)),
+        (true, None, None, Ok(None)),
+        (true, old, new, Err("labels")),
+        (true, None, old, Err("labels")),
+        (true, old, None, Err("labels")),
     ] {
         let mut document = json!({"governance": {}});
-        if was_read {
-            document["safeguardsDigest"] = shown["safeguardsDigest"].clone();
+        if has_digest {
+            document["safeguardsDigest"] = json!("read");
         }
         if let Some(name) = label {
             document["labels"] = json!(labelled(&stage(name)).labels);

@@ -159,7 +159,13 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     body::expect_json(ctx.headers())?;
 
     let (settings, expected) = match subresource {
-        Subresource::Whole => (subresource::parse_settings(&incoming.bytes)?, expected),
+        Subresource::Whole => {
+            let mut settings = subresource::parse_settings(&incoming.bytes)?;
+            if let Some(current) = app.reader.state().namespace(&path) {
+                settings.keep_rollout_text(&current.settings);
+            }
+            (settings, expected)
+        }
         Subresource::Roles
         | Subresource::Schema
         | Subresource::Workflow

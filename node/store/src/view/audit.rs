@@ -125,18 +125,6 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    /// Returns whether `filter` accepts any event that undid a version while a temporary value covered it
-    /// (`change.undoes`). It reads no other events.
-    pub fn has_undo_beneath(&self, filter: impl Fn(&AuditEvent) -> bool) -> Result<bool, ReadError> {
-        let prefix = [keys::UNDOS_BENEATH_PREFIX];
-        for row_key in self.0.list_row_keys(Family::Audit, &prefix, usize::MAX)? {
-            if filter(&self.load_event(parse_position(&row_key)?)?) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     /// Returns the old and new settings of an audit event, which are kept from cluster version 4 on.
     pub fn settings_record(&self, index: u64, seq: u32) -> Result<Option<SettingsRecord>, ReadError> {
         self.event_settings(index, seq)

@@ -1,6 +1,7 @@
 //! Compatibility tests: this build must open the volumes, backup and audit export recorded from each release, and
 //! return the same responses.
 
+mod floor;
 mod owned;
 mod record;
 mod version_eight;
@@ -16,14 +17,14 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use confman_api::routes::{Method, Port, ROUTES, RouteId};
 use confman_core::cluster_version::MIN_SERVING_VERSION;
+use confman_core::rollout_settings::{RolloutSettings, SAFEGUARDS_LABEL};
 use confman_launcher::processes::workspace_binary;
 use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use confman_node::tasks::webhooks::Options;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 
 use crate::harness::cluster::{Cluster, NODE_BINARY, Settings};
@@ -34,7 +35,6 @@ use crate::storage::recovery::{assert_audit_chain_valid, file_url, new_cluster, 
 
 const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata");
 const CLUSTER_ID: &str = "00000000-0000-4000-8000-000000075f58";
-const DISK_RESERVE_ENV_VAR: &str = "CONFMAN_DISK_RESERVE_BYTES";
 
 /// A line of `e2e/testdata/releases.txt`.
 #[derive(Clone, Copy)]
@@ -166,7 +166,7 @@ impl Recording {
 fn assert_contains(found: &Value, recorded: &Value, at: &str) {
     match (found, recorded) {
         (Value::Object(found), Value::Object(recorded)) => {
-            for (name, value) in recorded {
+            for (name, value) in &without_rollout_label(found, recorded, at) {
                 // From cluster version 5 on, a machine that is a publisher may reject any request but its own.
                 let was_refused_as_machine = name == "reject" && value["code"] == "notHuman";
                 if was_refused_as_machine && found.get(name).is_none_or(|now| now["code"] == "selfApproval") {
@@ -183,6 +183,25 @@ fn assert_contains(found: &Value, recorded: &Value, at: &str) {
         }
         _ => assert_eq!(found, recorded, "{at}"),
     }
+}
+
+/// If `recorded` has the label of the rollout settings and `found` does not, asserts that the fields of `found` hold the
+/// same rules. Returns the members that are left to compare.
+fn without_rollout_label(found: &Map<String, Value>, recorded: &Map<String, Value>, at: &str) -> Map<String, Value> {
+    let label = |settings: &Map<String, Value>| settings.get("labels")?.get(SAFEGUARDS_LABEL).cloned();
+    let mut rest = recorded.clone();
+    if let (Some(Value::String(text)), None) = (label(recorded), label(found)) {
+        let in_label: RolloutSettings = serde_json::from_str(&text).expect("rules in the label");
+        let in_fields: RolloutSettings = serde_json::from_value(json!(found)).expect("rules in the fields");
+        assert_eq!(in_fields, in_label, "{at}");
+        let labels = rest["labels"].as_object_mut().expect("labels");
+        labels.remove(SAFEGUARDS_LABEL);
+        if labels.is_empty() {
+            rest.remove("labels");
+        }
+        rest.remove("safeguardsDigest");
+    }
+    rest
 }
 
 /// Checks every recorded response, then completes the requests that the release left open.
@@ -278,42 +297,6 @@ async fn dev_mode_opens_released_volume() {
         assert_eq!(cluster.initial_version, created_at);
         node.stop().await;
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn cluster_below_the_floor_serves_nothing_until_it_is_raised() {
-    let release = Release::all().find(|release| release.cluster_version == 3);
-    let recording = Recording::unpack(release.expect("release 0.3.0"));
-    // A volume that counts as full keeps the leader from raising the version.
-    let settings = Settings::nodes(1).with_env(DISK_RESERVE_ENV_VAR, (1_u64 << 60).to_string());
-    let mut cluster = Cluster::prepare_with_id(settings, CLUSTER_ID);
-    std::fs::rename(recording.path("killed"), cluster.data_dir(0)).expect("the volume was recorded");
-    cluster.start_node(0);
-    cluster.wait_logged(0, "the cluster version cannot be raised now").await;
-
-    assert_eq!(status(&cluster, 0).await.cluster_version, 3);
-    cluster.health(0, "").await.assert_status(200);
-    let readiness = cluster.health(0, "/ready").await;
-    readiness.assert_status(503);
-    readiness.assert_contains("the cluster version is too old");
-
-    let open = [RouteId::ClusterStatus, RouteId::ListBackups];
-    let reads = ROUTES
-        .iter()
-        .filter(|it| it.port == Port::Public && it.method == Method::Get);
-    let paths = reads
-        .filter(|it| !open.contains(&it.id))
-        .filter_map(|it| it.pattern.strip_prefix("/api/v1"));
-    for path in paths {
-        let response = cluster.api(0).get(&path.replace(['{', '*', '}'], "")).await;
-        assert_eq!(response.status, 503, "{path}: {}", response.text);
-    }
-    cluster.api(0).put("/config/open/text", 1).await.assert_status(503);
-
-    cluster.kill(0);
-    cluster.set_binary_and_env(Path::new(NODE_BINARY), DISK_RESERVE_ENV_VAR, "0");
-    start(&mut cluster).await;
-    assert_unchanged_and_usable(&recording, &cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

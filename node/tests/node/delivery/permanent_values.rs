@@ -24,7 +24,7 @@ async fn plan(tree: &Tree, body: Value) -> Value {
 async fn enable_rollout(tree: &Tree, path: &str) {
     let mut settings = tree.namespace(path).await["settings"].take();
     let stages = json!([{"name": "canary", "readers": ["key:reader"], "soak": "1h"}]);
-    settings["labels"] = json!({"confman.io/safeguards": json!({"rollout": {"stages": stages}}).to_string()});
+    settings["rollout"] = json!({"stages": stages});
     let response = tree.user("ada").put(&format!("/namespaces{path}"), settings).await;
     tree.approve_if_pending(response).await;
 }

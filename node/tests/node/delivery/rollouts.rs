@@ -43,8 +43,7 @@ fn canary_stage() -> Value {
 /// Gives `path` a rollout with `stages`, and returns the response.
 async fn set_stages(tree: &Tree, path: &str, stages: Value) -> HttpResponse {
     let mut settings = tree.namespace(path).await["settings"].take();
-    let rollout_settings = json!({"rollout": {"stages": stages, "bake": "1h"}}).to_string();
-    settings["labels"] = json!({"confman.io/safeguards": rollout_settings});
+    settings["rollout"] = json!({"stages": stages, "bake": "1h"});
     tree.user("ada").put(&format!("/namespaces{path}"), settings).await
 }
 

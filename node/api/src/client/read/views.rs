@@ -55,17 +55,7 @@ impl Client {
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
-    /// Like [`Self::list_effective_values`], for the published values without temporary changes.
-    pub async fn list_permanent_values(
-        &self,
-        namespace: &NamespacePath,
-        paging: &Paging,
-    ) -> Result<Page<EffectiveValueView>, ClientError> {
-        let query = self.read_query().with_flag("permanent", true).with_paging(paging);
-        self.get(query.into_path(&resource_path("effective", namespace))).await
-    }
-
-    /// Like [`Self::list_permanent_values`], with the `failure` of each value.
+    /// Like [`Self::list_effective_values`], without temporary changes, and with the `failure` of each value.
     pub async fn list_values_with_failures(
         &self,
         namespace: &NamespacePath,
@@ -82,8 +72,8 @@ impl Client {
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
-    /// Like [`Self::list_permanent_values`], as they would be after the open `request`. Fails with 403 at a secret that
-    /// the request changes.
+    /// Lists the published values without temporary changes, as they would be after the open `request`. Fails with 403
+    /// at a secret that the request changes.
     pub async fn list_values_after_request(
         &self,
         namespace: &NamespacePath,

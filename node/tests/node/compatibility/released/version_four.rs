@@ -98,8 +98,7 @@ pub(super) async fn enable_rollout(team: &Team, namespace: &str) {
     let path = format!("/namespaces{namespace}");
     let mut settings = team.ada.get(&path).await.json()["settings"].take();
     let stage = json!({"name": "canary", "readers": ["key:reader"], "soak": "1h"});
-    let rollout_settings = json!({"rollout": {"stages": [stage], "bake": "1h"}});
-    settings["labels"] = json!({"confman.io/safeguards": rollout_settings.to_string()});
+    settings["rollout"] = json!({"stages": [stage], "bake": "1h"});
     let updated = team.ada.put(&path, settings).await;
     if updated.status != 200 {
         team.approve_governance(updated).await;

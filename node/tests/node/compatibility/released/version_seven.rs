@@ -62,14 +62,13 @@ async fn create_approved(cluster: &Cluster, team: &Team, namespace: &str, settin
 async fn record_deploys(cluster: &Cluster, team: &Team) {
     let health = json!({"workloads": ["Deployment web"]});
     let stage = json!({"name": "one", "pods": {"number": 1}, "restart": true, "health": health});
-    let rollout_settings = json!({"rollout": {"stages": [stage]}}).to_string();
-    let labels = json!({DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#, "confman.io/safeguards": rollout_settings});
+    let labels = json!({DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#});
     let governance = json!({"workflow": reviewed(), "roles": {"viewer": ["user:system:confman-courier"]}});
     create_approved(
         cluster,
         team,
         "/deployed",
-        json!({"labels": labels, "governance": governance}),
+        json!({"labels": labels, "rollout": {"stages": [stage]}, "governance": governance}),
     )
     .await;
     deploy(cluster, APPLIED_DEPLOY, None, "good").await;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_api::projection::{ProjectionFormat, ProjectionQuery};
 use confman_api::rollout::{MoveRollout, RolloutChangeState, RolloutStep};
+use confman_core::namespace::{NamespaceSettings, SettingsDocument};
 use confman_core::proposal::{DeclareNamespace, ReleaseNamespace};
 use serde_json::{Value, json};
 
@@ -187,11 +188,13 @@ async fn watch_withholds_nothing_and_outlives_its_object() {
 #[tokio::test(flavor = "multi_thread")]
 async fn earlier_settings_are_adopted_unless_a_publish_came_between() {
     let (staged, settings) = prepare(config_maps()).await;
+    let stored: NamespaceSettings = serde_json::from_value(settings.clone()).expect("settings");
+    let document = json!(SettingsDocument::from(&stored));
     // Without an object, these settings get no ledger, as before cluster version 5.
     let created = staged
         .tree
         .user("ada")
-        .put(&format!("/namespaces{}", staged.path), &settings);
+        .put(&format!("/namespaces{}", staged.path), &document);
     created.await.assert_status(200);
     let index = staged.tree.write(&staged.path, "colour", json!("green")).await.index();
     Box::pin(declare(&staged, settings)).await;

@@ -1,4 +1,4 @@
-//! Tests rollout rules as a field of a namespace's settings, beside their label.
+//! Tests rollout rules as a field of a namespace's settings.
 
 use serde_json::json;
 
@@ -23,7 +23,6 @@ async fn rollout_field_is_validated_and_governed() {
 
     let mut shown = tree.namespace(&tree.parent).await["settings"].take();
     assert_eq!(shown["rollout"]["stages"][0]["soak"], "1h");
-    assert!(shown["labels"]["confman.io/safeguards"].is_string());
     shown["rollout"]["stages"][0]["soak"] = json!("1m");
     ada.put(&path, &shown).await.assert_status(202);
 
@@ -31,4 +30,35 @@ async fn rollout_field_is_validated_and_governed() {
     ada.post("/namespaces", child).await.assert_status(201);
     let created = tree.namespace(&tree.child).await;
     assert_eq!(created["settings"]["rollout"]["stages"][0]["name"], "canary");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rollout_settings_round_trip_only_as_fields() {
+    let tree = Tree::parent(roles()).await;
+    let (ada, path) = (tree.user("ada"), format!("/namespaces{}", tree.parent));
+    let read = async || {
+        let settings = tree.namespace(&tree.parent).await["settings"].take();
+        assert!(!settings.to_string().contains("safeguards"), "{settings}");
+        settings
+    };
+    let mut settings = read().await;
+    let rollout = json!({"stages": canary_stage()});
+    let mut labelled = settings.clone();
+    labelled["labels"] = json!({"confman.io/safeguards": json!({"rollout": rollout}).to_string()});
+    let refused = ada.put(&path, &labelled).await;
+    refused.assert_field("labels");
+    refused.assert_contains("rollout, rollouts and watch");
+
+    labelled["rollout"] = rollout;
+    ada.put(&path, &labelled).await.assert_status(200);
+    settings = read().await;
+    settings["rollout"]["stages"][0]["soak"] = json!("2h");
+    ada.put(&path, &settings).await.assert_status(200);
+    assert_eq!(read().await, settings);
+
+    settings.as_object_mut().expect("settings").remove("rollout");
+    let removal = ada.put(&path, &settings).await;
+    removal.assert_status(202);
+    tree.approve_if_pending(removal).await;
+    assert_eq!(read().await, settings);
 }

@@ -33,17 +33,18 @@ fn restart_stage() -> Value {
 async fn accepting_with_stages(governance: Value, stages: &[Value]) -> Site {
     let site = Site::new(json!({}), json!({})).await;
     site.publish(REGION, json!({"web¦a": "old"})).await;
-    let mut labels = json!({DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#});
-    if !stages.is_empty() {
-        labels["confman.io/safeguards"] = json!({"rollout": {"stages": stages}}).to_string().into();
-    }
+    let labels = json!({DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#});
+    let rollout = (!stages.is_empty()).then(|| json!({"stages": stages}));
     let governance = merged(
         json!({"roles": {"viewer": ["user:system:confman-courier"]}}),
         governance,
     );
-    site.put_settings(REGION, json!({"labels": labels, "governance": governance}))
-        .await
-        .expect("it is approved");
+    site.put_settings(
+        REGION,
+        json!({"labels": labels, "rollout": rollout, "governance": governance}),
+    )
+    .await
+    .expect("it is approved");
     site
 }
 

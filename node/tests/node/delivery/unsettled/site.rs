@@ -93,14 +93,13 @@ impl Site {
         self.set_rollout(level, true).await.expect("the rollout is added");
     }
 
-    /// Adds or removes the rollout through the label.
+    /// Adds or removes the rollout.
     pub(super) async fn set_rollout(&self, level: usize, is_on: bool) -> Answer {
         let current = self.tree.namespace(&self.paths[level]).await;
         let mut settings = json!({"governance": current["settings"]["governance"]});
         if is_on {
             let stage = json!({"name": "canary", "readers": ["key:reader"], "soak": "0s"});
-            let rollout_settings = json!({"rollout": {"stages": [stage], "bake": "0s"}});
-            settings["labels"] = json!({"confman.io/safeguards": rollout_settings.to_string()});
+            settings["rollout"] = json!({"stages": [stage], "bake": "0s"});
         }
         self.put_settings(level, settings).await
     }
