@@ -1,5 +1,5 @@
 //! The floor is the oldest cluster version that this operator works with, `MIN_SERVING_VERSION`. Below it, only the
-//! cluster controller acts on a cluster, to take it through a cold start.
+//! cluster controller acts on a cluster, to take it through a cold start. Deploys with a new pod template need no nodes, and go on.
 
 use confman_api::cluster_version::MIN_SERVING_VERSION;
 use confman_crds::ConfmanCluster;

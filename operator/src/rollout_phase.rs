@@ -11,7 +11,9 @@ mod workloads;
 
 use confman_crds::{ConfigNamespaceStatus, DeliveryState, ReaderProgress, WatchProgress, WorkloadStatus};
 
-pub(crate) use self::handover::{is_unproven, last_good_revision, unadopted_rollouts, unproven_revisions};
+pub(crate) use self::handover::{
+    is_undeclared, is_unproven, last_good_revision, unadopted_rollouts, unproven_revisions,
+};
 pub(crate) use self::workloads::{
     describe_workload, describe_workloads_in_state, has_old_pods, is_among, is_restarting, is_returning, is_watched,
 };

@@ -27,6 +27,7 @@ pub(super) struct DeployOwner<'a> {
     pub workloads: &'a [WorkloadStatus],
     /// `None` while the nodes are down, or the object does not claim its path.
     pub nodes: Option<&'a OperatorClient>,
+    pub is_below_floor: bool,
     pub context: &'a Context,
 }
 

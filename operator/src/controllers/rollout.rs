@@ -41,6 +41,7 @@ use confman_translate::config_map::standing::has_deployer;
 use futures::StreamExt as _;
 use kube::ResourceExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
+use kube::runtime::reflector::ObjectRef;
 use tokio_util::sync::CancellationToken;
 
 use self::model::facts::STALLED_POLL_INTERVAL;
@@ -50,6 +51,7 @@ use self::status::RolloutProgress;
 use crate::config_map::source;
 use crate::controllers::deploy::{self, DeployOwner};
 use crate::error::{Error, with_causes};
+use crate::floor;
 use crate::names::ClusterNames;
 use crate::rollout_phase::has_rollouts;
 use crate::runtime::connect;
@@ -145,11 +147,18 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting
     let path = translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?;
     let claimed = read_claimed_namespace(&object, &path, context).await;
     let workloads = progress.watch_progress.as_ref().map(|it| it.workloads.as_slice());
+    let names = ClusterNames::referred_to_by(&object);
+    let cluster = ObjectRef::new(&names.cluster).within(&names.namespace);
     let deploy_owner = DeployOwner {
         object: &object,
         path: &path,
         workloads: workloads.unwrap_or_default(),
         nodes: claimed.iter().flatten().next().map(|(connected, _)| &connected.client),
+        is_below_floor: context
+            .stores
+            .clusters
+            .get(&cluster)
+            .is_some_and(|it| floor::is_reported_below(&it)),
         context,
     };
     // A deploy that cannot go on must not hold up an undo, so its error is returned last.
@@ -157,7 +166,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting
     // Only deploys can go on without the nodes. If the cluster is known to be down, `waits_for` has the object
     // triggered when it is back, so it needs no quick retry.
     let is_unread = !matches!(claimed, Ok(Ok(_)));
-    if is_unread && context.waits_for(&ClusterNames::referred_to_by(&object)) {
+    if is_unread && context.waits_for(&names) {
         return Ok(deploy_delay?.unwrap_or(IDLE_POLL_INTERVAL));
     }
 
@@ -195,7 +204,7 @@ async fn advance_all(
     let settings = declared.settings.rollout_settings();
 
     let mut results = Vec::new();
-    if handover::is_awaited(&settings, state.as_ref()) {
+    if handover::is_awaited(&settings, state.as_ref(), &progress) {
         let delay = Box::pin(handover::reconcile(owner, &settings, state.as_ref(), &mut progress)).await;
         // The handover changes the ledger, so the next run reads it again.
         state.take_if(|_| delay.as_ref().is_ok_and(Duration::is_zero));

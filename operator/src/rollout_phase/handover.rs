@@ -12,6 +12,14 @@ pub(crate) fn unadopted_rollouts(status: &ConfigNamespaceStatus) -> &[RolloutSta
     if covers_all(status) { &[] } else { &status.rollouts }
 }
 
+/// Returns whether `rollout` is from release 0.2, whose nodes stored no rollout settings, and is not known to be good.
+///
+/// Nodes that get such settings for the first time take the published values for good ones, without a handover. So the
+/// settings are not declared until the handover has recorded `lastGood`.
+pub(crate) const fn is_undeclared(rollout: &RolloutStatus) -> bool {
+    !rollout.stages.is_empty() && rollout.last_good.is_none()
+}
+
 /// Returns the revision of the last good files. A status from release 0.2 has it only for each stage.
 pub(crate) fn last_good_revision(rollout: &RolloutStatus) -> i64 {
     let passed = rollout.stages.iter().map(|stage| stage.delivered_revision).min();

@@ -204,6 +204,55 @@ async fn accepted_change_goes_to_the_first_stage_only() {
     assert_eq!(stages(&world).await, ["v2 1", "v1 0"]);
 }
 
+/// The nodes of release 0.2 stored no rollout settings, and its status has no `lastGood`.
+#[tokio::test(flavor = "multi_thread")]
+async fn failed_change_that_the_nodes_know_nothing_of_reaches_no_further_stage() {
+    let mut world = World::bootstrapped(1, json!({})).await;
+    let namespace = &world.namespace;
+    rbac::bind(&world.client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
+    let roles = json!({"viewer": ["key:reader"], "editor": ["user:ada"], "publisher": ["user:bob", "user:cleo"]});
+    world
+        .declare_payments(json!({"workflow": {"minApprovers": 1}, "roles": roles}))
+        .await;
+    let good = publish(&world, "good", "v1").await;
+    let bad = publish(&world, "bad", "v2").await;
+
+    world.stop_operator().await;
+    for name in STAGES {
+        apply_opted_in_deployment(&world, name).await;
+        create_config_map(&world, name, "v1").await;
+    }
+    let rollout = json!({"stages": [stage("canary"), stage("main")]});
+    let projections = json!([{"configMapName": STAGES[1], "format": "keys", "rollout": rollout}]);
+    let objects = world.api::<ConfigNamespace>();
+    let spec = json!({"spec": {"projections": projections}});
+    objects.merge("payments", &spec).await.expect("it is written");
+    let stages_at_good = STAGES.map(|name| {
+        json!({"name": name, "configMapName": name, "digest": digest("v1"), "revision": good,
+            "deliveredRevision": good, "workloads": []})
+    });
+    let mut record = json!({"configMapName": STAGES[1], "digest": digest("v2"), "revision": bad, "firstRevision": 1,
+        "stages": stages_at_good});
+    record["stages"][0]["failure"] = json!("pods crash");
+    let status = json!({"status": {"projections": projections, "rollouts": [record]}});
+    objects.merge_status("payments", &status).await.expect("it is written");
+    world.restart_operator().await;
+
+    let message = world.wait_reason("bad", "RolloutFailed").await;
+    let is_blocked = |object: &ConfigNamespace| json!(object)["status"]["rollouts"][0]["blocked"].is_string();
+    objects.wait_until("payments", "blocked", is_blocked).await;
+    assert_eq!(stages(&world).await, ["v1 0", "v1 0"], "{message}");
+
+    let found = json!(objects.must_get("payments").await);
+    let blocked = found["status"]["rollouts"][0]["blocked"].as_str().expect("a message");
+    let (_, value) = blocked.rsplit_once('=').expect("a command");
+    let patch = json!({"metadata": {"annotations": {ROLLOUT_RETRY_ANNOTATION: value}}});
+    objects.merge("payments", &patch).await.expect("it is annotated");
+    wait_adopted(&world).await;
+    wait_canary_restarted(&world).await;
+    assert_eq!(stages(&world).await, ["v2 1", "v1 0"]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn claimed_path_without_config_maps_is_adopted_by_itself() {
     let world = claim(json!({}), None).await;

@@ -34,6 +34,8 @@ pub(crate) struct Observed {
     pub unadopted: Vec<(Projection, ConfigMap)>,
     /// Listed only while a deploy is in progress.
     pub users: Vec<User>,
+    /// Whether the cluster waits for its upgrade. That is no outage, so no deploy skips its canary because of it.
+    pub is_below_floor: bool,
     pub now: Timestamp,
 }
 
@@ -118,7 +120,10 @@ impl Rollout {
 
 pub(super) async fn observe(owner: &DeployOwner<'_>) -> Result<Observed, Error> {
     let (object, context) = (owner.object, owner.context);
-    let mut observed = Observed::default();
+    let mut observed = Observed {
+        is_below_floor: owner.is_below_floor,
+        ..Observed::default()
+    };
     for projection in &object.spec.projections {
         let name = &projection.config_map_name;
         // An adopted `ConfigMap` needs its backup even if it accepts no deploys.

@@ -107,7 +107,11 @@ pub(crate) fn plan(observed: &Observed) -> Vec<Planned> {
         planned.deploys.on(Event::CombinationSeen(planned.combination, now));
         join_siblings(planned, &of_siblings(observed, found, &followed), now);
         follow_workloads(planned, &users, now);
-        follow_block(planned, found.store.as_ref(), &users, now);
+        if observed.is_below_floor {
+            planned.deploys.on(Event::BlockSeen(None, now));
+        } else {
+            follow_block(planned, found.store.as_ref(), &users, now);
+        }
     }
     let all = snapshot(&plans);
     for (found, planned) in observed.maps.iter().zip(&mut plans) {

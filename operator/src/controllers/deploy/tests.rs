@@ -59,6 +59,7 @@ struct World {
     /// The text that the nodes have for all pods.
     published: &'static str,
     rollout: Rollout,
+    is_below_floor: bool,
     plans: Vec<Planned>,
 }
 
@@ -82,6 +83,7 @@ impl World {
             progress: Some(DeployProgress::Unknown),
             published: "old",
             rollout: Rollout::default(),
+            is_below_floor: false,
             plans: Vec::new(),
         };
         world.deploy(0, "new");
@@ -187,6 +189,7 @@ impl World {
         self.plans = plan(&Observed {
             maps: self.maps.iter().map(|map| self.observe(map)).collect(),
             users: self.users.clone(),
+            is_below_floor: self.is_below_floor,
             now: self.now,
             ..Observed::default()
         });
@@ -373,6 +376,18 @@ fn blocked_canary_passes_after_two_minutes_but_a_slow_or_failing_one_does_not() 
     assert!(status.message.contains("a budget refuses"), "{}", status.message);
     world.assert_step("withdraw", "new", Some(Unrecorded));
     assert!(world.plans[0].skipped_canary.is_some());
+}
+
+#[test]
+fn canary_is_not_skipped_while_the_cluster_waits_for_its_upgrade() {
+    for (is_below_floor, content) in [(true, "old"), (false, "new")] {
+        let mut world = World::in_canary();
+        (world.progress, world.is_below_floor) = (None, is_below_floor);
+        for _ in 0..2 {
+            world.reconcile_after(3600);
+        }
+        world.assert_step("", content, Some(if is_below_floor { RollingOut } else { Unrecorded }));
+    }
 }
 
 #[test]

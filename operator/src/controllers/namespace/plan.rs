@@ -1,6 +1,7 @@
 //! The plan step: builds the desired declaration from the spec, and compares it with the cluster's namespace.
 
 use confman_api::internal::{Claim, ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
+use confman_api::rollout_settings::SAFEGUARDS_LABEL;
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::GOVERNANCE_STAMP_ANNOTATION;
 use confman_translate as translate;
@@ -10,13 +11,14 @@ use super::model::{ClusterView, Observed, Plan};
 use super::schema;
 use crate::controllers::governance::{restamp_hint, with_restamp_hint};
 use crate::reason::Reason;
+use crate::rollout_phase::{is_undeclared, unadopted_rollouts};
 
 pub(super) fn plan(observed: &Observed) -> Plan {
     let object = &observed.object;
     if object.meta().deletion_timestamp.is_some() {
         return Plan::Deleting;
     }
-    let command = match build_declaration(observed) {
+    let mut command = match build_declaration(observed) {
         Ok(command) => command,
         Err(fallback_plan) => return fallback_plan,
     };
@@ -24,6 +26,13 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         ClusterView::Unavailable(cause) => return Plan::Wait(cause.clone()),
         ClusterView::Namespaces(namespaces, _) => namespaces,
     };
+    let has_rollout_settings =
+        |declared: &Declared| declared.path == command.path && !declared.settings.rollout_settings().is_empty();
+    let mut rollouts = object.status.iter().flat_map(unadopted_rollouts);
+    if rollouts.any(is_undeclared) && !namespaces.iter().any(has_rollout_settings) {
+        command.settings.labels.remove(SAFEGUARDS_LABEL);
+    }
+
     let stamp = translate::mac::signed_digest(&command.governance);
     let is_up_to_date = |declared: &&Declared| {
         declared.path == command.path

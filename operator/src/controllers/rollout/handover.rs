@@ -30,11 +30,18 @@ use crate::config_map::{self, source};
 use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::reason::Cause;
-use crate::rollout_phase::{last_good_revision, unproven_revisions};
+use crate::rollout_phase::{is_undeclared, last_good_revision, unproven_revisions};
 
-/// Whether the nodes wait for a handover. The settings and the `ledger` are read separately, and can also differ
+/// Whether the nodes, or the declaration of the settings, wait for a handover. The settings and the `ledger` are read separately, and can also differ
 /// because of an edit between the two reads.
-pub(super) fn is_awaited(settings: &RolloutSettings, ledger: Option<&RolloutState>) -> bool {
+pub(super) fn is_awaited(
+    settings: &RolloutSettings,
+    ledger: Option<&RolloutState>,
+    progress: &RolloutProgress,
+) -> bool {
+    if settings.is_empty() {
+        return !progress.covers_all() && progress.rollouts.iter().any(is_undeclared);
+    }
     let scope = ledger.map(|ledger| ledger.scope);
     let is_narrow = |scope: RolloutScope| scope == RolloutScope::Readers;
     settings.scope().is_some_and(|full| !is_narrow(full)) && scope.is_none_or(is_narrow)
@@ -48,7 +55,7 @@ pub(super) async fn reconcile(
     progress: &mut RolloutProgress,
 ) -> Result<Duration, Error> {
     let has_unsent_outcomes = outcomes::send_all(owner, progress).await?;
-    let observed = observe(owner, ledger, progress).await?;
+    let observed = observe(owner, settings, ledger, progress).await?;
     let planned = plan::plan(&observed);
     // The ledger's first run depends on this status, so it is stored first.
     progress.replace(planned.progress, owner).await?;
@@ -68,6 +75,7 @@ pub(super) async fn reconcile(
 
 async fn observe<'a>(
     owner: &RolloutOwner<'a>,
+    settings: &RolloutSettings,
     ledger: Option<&RolloutState>,
     progress: &RolloutProgress,
 ) -> Result<Observed<'a>, Error> {
@@ -94,6 +102,7 @@ async fn observe<'a>(
         owner: owner.object,
         cluster_id: owner.cluster_id,
         has_reader_changes: ledger.is_some_and(|ledger| !ledger.view.changes.is_empty()),
+        is_declared: !settings.is_empty(),
         stored,
         projections,
         watched,

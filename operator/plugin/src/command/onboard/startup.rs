@@ -18,13 +18,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Beyond this age, a cluster that has served and does not now is down, rather than starting.
 const MAX_AGE_SECONDS: i64 = 900;
 /// The reasons for `Stalled` that waiting does not end. A missing role or Secret may still be on its way.
-const LASTING_STALLS: [&str; 6] = [
+const LASTING_STALLS: [&str; 7] = [
     "InvalidSpec",
     "Invalid",
     "PresetRequired",
     "NothingToAdopt",
     "SecretsOfAnotherCluster",
     "CertManagerMissing",
+    "ClusterVersionTooOld",
 ];
 
 /// Any other failure, such as a cluster that cannot be read, is left for the onboarding to report.

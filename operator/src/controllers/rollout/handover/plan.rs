@@ -11,7 +11,8 @@ use confman_api::ids::RequestId;
 use confman_api::projection::{Projection as Files, Publication};
 use confman_api::rollout::direct_write_index;
 use confman_crds::{
-    ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, ROLLOUT_RETRY_ANNOTATION, RolloutStatus, StageStatus, WatchProgress,
+    ConfigNamespace, GoodContent, PROJECTION_DIGEST_ANNOTATION, ROLLOUT_RETRY_ANNOTATION, RolloutStatus, StageStatus,
+    WatchProgress,
 };
 use confman_translate::config_map::standing::Standing;
 use confman_translate::text::short_digest;
@@ -39,6 +40,8 @@ pub(super) struct Observed<'a> {
     pub(super) watched: Vec<Publication>,
     /// Whether a ledger for `spec.rollout` alone has unfinished changes. The nodes refuse the handover until they end.
     pub(super) has_reader_changes: bool,
+    /// Whether the nodes have the rollout settings. If not, they start a ledger by themselves once they get them.
+    pub(super) is_declared: bool,
 }
 
 pub(super) struct ObservedProjection {
@@ -66,7 +69,7 @@ pub(super) fn plan(observed: &Observed<'_>) -> Planned {
         prepare_for_ledger(observed, &mut progress);
         // A watch withholds nothing, so a publish at the very moment of its handover only goes unmonitored.
         let indexes = observed.files().map(|files| files.index);
-        adopt_up_to = Some(indexes.min().unwrap_or(u64::MAX));
+        adopt_up_to = observed.is_declared.then(|| indexes.min().unwrap_or(u64::MAX));
     }
     Planned { progress, adopt_up_to }
 }
@@ -254,6 +257,12 @@ fn prepare_for_ledger(observed: &Observed<'_>, progress: &mut RolloutProgress) {
             // Files that no stage has passed go to each stage only once the earlier ones are healthy with them.
             let is_new = last_good_digest(record) != Some(&content_digest(files));
             record.stages.iter_mut().for_each(|stage| stage.deferred = is_new);
+
+            // This lets the namespace controller declare the settings.
+            if !observed.is_declared {
+                let (digest, revision) = (content_digest(files), saturating_i64(files.index));
+                record.last_good = Some(GoodContent { digest, revision });
+            }
         }
     }
 

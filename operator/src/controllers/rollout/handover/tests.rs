@@ -85,6 +85,7 @@ fn observed<'a>(owner: &'a ConfigNamespace, record: &Value, published: &str, all
     Observed {
         owner,
         cluster_id: "c",
+        is_declared: true,
         stored: RolloutProgress {
             rollouts: Vec::from_iter(from_value::<Option<_>>(record.clone()).expect("a record")),
             watch_progress: None,
