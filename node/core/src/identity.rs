@@ -152,12 +152,12 @@ impl Issuer {
 
     /// Returns whether the issuer relies on a rule from before presets: with the user name claim written as `/email`,
     /// tokens without `email_verified` are accepted.
-    fn uses_legacy_email_rule(&self) -> bool {
+    fn uses_bare_email_claim(&self) -> bool {
         self.username_claim == "/email" && self.require_email_verified.is_none()
     }
 
     pub fn requires_email_verified(&self) -> bool {
-        self.uses_email_as_username() && self.require_email_verified.unwrap_or(!self.uses_legacy_email_rule())
+        self.uses_email_as_username() && self.require_email_verified.unwrap_or(!self.uses_bare_email_claim())
     }
 }
 
@@ -311,7 +311,7 @@ impl Identity {
         for issuer in filled
             .issuers
             .iter_mut()
-            .filter(|issuer| issuer.uses_legacy_email_rule())
+            .filter(|issuer| issuer.uses_bare_email_claim())
         {
             issuer.require_email_verified = Some(true);
         }
@@ -353,7 +353,7 @@ impl Identity {
 
     /// Rejects adopting a preset if that would silently change which tokens are accepted.
     pub(crate) fn check_preset_adoption(&self) -> Result<(), IdentityError> {
-        match self.issuers.iter().position(Issuer::uses_legacy_email_rule) {
+        match self.issuers.iter().position(Issuer::uses_bare_email_claim) {
             Some(index) if self.preset.is_some() => Err(IdentityError {
                 field: format!("issuers[{index}].requireEmailVerified"),
                 limit: "set when you adopt a preset with usernameClaim /email: false if tokens lack email_verified"

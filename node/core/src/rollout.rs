@@ -80,7 +80,7 @@ impl ConfigNamespace {
     }
 
     /// Whether the operator still runs the rollout of a projection by itself, outside the ledger.
-    pub fn has_legacy_rollout(&self) -> bool {
+    pub fn awaits_handover(&self) -> bool {
         let Some(label) = self.settings.labels.get(SAFEGUARDS_LABEL) else {
             return false;
         };

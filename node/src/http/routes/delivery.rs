@@ -184,7 +184,7 @@ pub(super) fn of_change(
     // The operator runs a legacy rollout outside the ledger, so the nodes cannot tell whether it has finished.
     let is_known = !owners
         .iter()
-        .any(|owner| owner.has_legacy_rollout() && inheritance_layers(namespaces, &owner.path).contains(source));
+        .any(|owner| owner.awaits_handover() && inheritance_layers(namespaces, &owner.path).contains(source));
     is_known
         .then(|| of_finished_change(view, caller, source, index))
         .transpose()

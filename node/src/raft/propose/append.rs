@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use confman_api::limits;
 use confman_core::causes::with_causes;
-use confman_core::proposal::Proposal;
+use confman_core::proposal::{Command, Proposal};
 use confman_replication::write::{WriteAttempt, WriteResult};
 use confman_store::EncodedProposal;
 use futures::FutureExt as _;
@@ -99,7 +99,9 @@ impl Proposer {
     fn prepare_proposal(&self, validator: &Validator, proposal: &mut Proposal) -> Result<(), PrepareError> {
         let checks = &self.inner.checks;
         let fail = |result| Err(PrepareError::Failed(result));
-        if checks.disk_space.is_low() {
+        // The reserve has room for this entry, and a cluster below the floor would not even serve reads without it.
+        let is_raise = matches!(proposal.command, Command::RaiseClusterVersion(_));
+        if checks.disk_space.is_low() && !is_raise {
             return fail(WriteAttempt::StorageFull);
         }
         if is_disk_behind(&checks.stats) {

@@ -329,7 +329,11 @@ async fn assert_cold_start(loses_volume: bool) {
         }
     }
     assert_audit_chain_valid(&cluster).await;
+
+    // An idle cluster compares no replicas.
+    let writer = BackgroundWriter::start(&cluster);
     assert_no_divergence(&cluster).await;
+    writer.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
