@@ -51,7 +51,7 @@ fn export(demo: &DemoContext<'_>) -> anyhow::Result<Vec<u8>> {
     let output = Command::new("curl")
         .args(["-fsS", "--noproxy", "127.0.0.1", "--max-time", "60"])
         .args(["-H", "Accept: application/x-ndjson", "--oauth2-bearer", &token])
-        .arg(format!("{origin}/api/v1/audit?full=true&allRequests=true"))
+        .arg(format!("{origin}/api/v1/audit"))
         .output()
         .context("run curl")?;
     anyhow::ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -74,7 +74,7 @@ impl<'v, V: StateView> Usage<'v, V> {
         if let Some(owner) = rollout_with_snapshots(view, namespace)? {
             return Ok(Some(format!(
                 "the rollout of {owner} is from before cluster version 5, and could restore {path} from a snapshot ConfigMap; \
-                 let it finish, and revert or retry its failed changes first"
+                 revert or accept its unfinished changes first"
             )));
         }
 
