@@ -3,12 +3,14 @@
 //! 1. A handler authorizes the caller and calls `Proposer::propose`.
 //! 2. A follower forwards the proposal to the leader (`raft::forward`). Clients are never redirected.
 //! 3. The leader validates the command, sets its timestamp and encodes it once (`append`).
-//! 4. `group_commit` appends it to the Raft log together with concurrent writes.
+//! 4. `group_commit` appends it to the Raft log together with concurrent writes, unless a schema has changed
+//!    meanwhile (`plain_values`).
 //! 5. Once it is committed, the state machine applies it, and the result is returned to the caller.
 //! 6. If it has opened a request that needs no review, the leader publishes that first (`unreviewed`).
 
 mod append;
 mod group_commit;
+mod plain_values;
 mod unreviewed;
 
 use std::sync::Arc;
@@ -99,7 +101,7 @@ impl Proposer {
         let write_permits = Arc::new(Semaphore::new(limits::PENDING_WRITES.value));
         Self {
             inner: Arc::new(Inner {
-                group_commit: GroupCommit::new(raft.clone()),
+                group_commit: GroupCommit::new(raft.clone(), checks.validator.clone()),
                 raft,
                 forwarder,
                 inline_validator: checks.validator.inline(),

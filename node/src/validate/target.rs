@@ -1,4 +1,4 @@
-//! Finds the namespace whose share of the validation threads a command uses.
+//! Finds the namespace against which a command is validated, and whose share of the validation threads it uses.
 
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::proposal::Command;

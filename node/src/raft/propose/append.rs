@@ -14,6 +14,7 @@ use futures::future::Either;
 use tokio::time::{timeout, timeout_at};
 
 use super::Proposer;
+use super::plain_values::ValidatedValues;
 use crate::budget::large_work;
 use crate::raft::leader_transfer::is_disk_behind;
 use crate::telemetry::spans::Span;
@@ -40,8 +41,10 @@ impl Proposer {
         let submitted_at = Instant::now();
         let limit = limits::WRITE_TIMEOUT.duration();
         let pending = match self.prepare_proposal(&self.inner.inline_validator, &mut proposal) {
-            Ok(()) => Ok(Either::Left(
-                self.inner.group_commit.submit(EncodedProposal::encode(&proposal)),
+            Ok(values) => Ok(Either::Left(
+                self.inner
+                    .group_commit
+                    .submit(EncodedProposal::encode(&proposal), values),
             )),
             Err(PrepareError::Failed(result)) => Err(result),
             // Boxed, so that the common case keeps a small future.
@@ -82,7 +85,11 @@ impl Proposer {
                 let _permit = permit;
                 let validator = &self.inner.checks.validator;
                 let prepared = large_work::with_write_priority(|| self.prepare_proposal(validator, &mut proposal));
-                prepared.map(|()| self.inner.group_commit.submit(EncodedProposal::encode(&proposal)))
+                prepared.map(|values| {
+                    self.inner
+                        .group_commit
+                        .submit(EncodedProposal::encode(&proposal), values)
+                })
             });
             match task.await {
                 Ok(Ok(pending)) => pending.await,
@@ -96,7 +103,11 @@ impl Proposer {
     }
 
     /// Checks disk space and backlog, validates the command, and sets the proposal's timestamp.
-    fn prepare_proposal(&self, validator: &Validator, proposal: &mut Proposal) -> Result<(), PrepareError> {
+    fn prepare_proposal(
+        &self,
+        validator: &Validator,
+        proposal: &mut Proposal,
+    ) -> Result<Option<ValidatedValues>, PrepareError> {
         let checks = &self.inner.checks;
         let fail = |result| Err(PrepareError::Failed(result));
         // The reserve has room for this entry, and a cluster below the floor would not even serve reads without it.
@@ -107,6 +118,7 @@ impl Proposer {
         if is_disk_behind(&checks.stats) {
             return fail(WriteAttempt::Overloaded);
         }
+        let values = ValidatedValues::of(&proposal.command, validator);
         let validated = validator.prepare_idempotent(&mut proposal.command, proposal.idempotency.as_ref());
         // Only the leader's clock counts, even for forwarded writes. If it is not trusted, another node must take over.
         let Some(now) = checks.clock.trusted_now() else {
@@ -114,7 +126,7 @@ impl Proposer {
         };
         proposal.proposed_at = now;
         match validated {
-            Ok(()) => Ok(()),
+            Ok(()) => Ok(values),
             Err(ValidationError::TakesLong) => Err(PrepareError::TooExpensive),
             Err(ValidationError::Refused(rejection)) => fail(WriteAttempt::from_applied_entry(
                 validator.applied_position(),

@@ -1,6 +1,9 @@
 //! Tests that a key is secret if any inheriting namespace's schema says so, and that existing plaintext values are
 //! reported.
 
+use std::sync::OnceLock;
+
+use futures::future::join_all;
 use serde_json::json;
 
 use super::tree::{
@@ -38,6 +41,42 @@ async fn value_encrypted_by_child_schema_never_hits_disk_unencrypted() {
     let mut plain = vec!["direct", "single", "set", "draft", "own", "overridden", "control"];
     plain.retain(|route| !files_with(&data, &[marker(route)]).is_empty());
     assert_eq!(plain, ["control"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn write_that_races_its_schema_never_hits_disk_unencrypted() {
+    let marks = schema(json!({"patternProperties": {"^pw": {"x-confman-encrypted": true}}}));
+    let mut trees = Vec::new();
+    let mut secrets = Vec::new();
+    for round in 0..6 {
+        let tree = Tree::new(json!({}), json!({})).await;
+        let bound_at = OnceLock::new();
+        let bind = async {
+            let path = if round % 2 == 0 { &tree.parent } else { &tree.child };
+            tree.govern(path, marks.clone()).await;
+            let revision = tree.namespace(path).await["revision"].as_u64().expect("a log index");
+            bound_at.get_or_init(|| revision);
+        };
+        let write_until_bound = async |writer: u8| {
+            let mut written = Vec::new();
+            while bound_at.get().is_none() {
+                let value = marker(&format!("race {round} {writer} {}", written.len()));
+                let response = tree.write(&tree.parent, &format!("pw{writer}"), json!(value)).await;
+                response.assert_status(200);
+                written.push((response.index(), value));
+            }
+            written
+        };
+        let ((), written) = tokio::join!(bind, join_all((0..4).map(write_until_bound)));
+
+        let written = written.into_iter().flatten();
+        let later = written.filter(|(index, _)| Some(index) > bound_at.get());
+        secrets.extend(later.map(|(_, value)| value));
+        trees.push(tree);
+    }
+    assert!(!secrets.is_empty(), "no write followed its schema");
+    let files = files_with(&trees[0].cluster().data_dir(0), &secrets);
+    assert!(files.is_empty(), "{files:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
