@@ -1,7 +1,7 @@
 //! API keys loaded from a mounted Secret. Each file is named after a key and contains `sha256:<hex>` of the key's text.
 //! The directory only defines which keys exist; their permissions come from roles.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -92,7 +92,7 @@ impl ApiKeys {
         let read = tokio::task::spawn_blocking(move || read_if_changed(&path, before.as_ref()));
         match read.await {
             Ok(Ok(Some((fingerprint, table)))) => {
-                tracing::info!(keys = table.len(), "API keys loaded");
+                tracing::info!(folder = %dir.display(), keys = table.len(), "API keys loaded");
                 self.table.store(Arc::new(table));
                 return Some(fingerprint);
             }
@@ -121,7 +121,7 @@ fn read_if_changed(
     dir: &Path,
     previous: Option<&DirFingerprint>,
 ) -> std::io::Result<Option<(DirFingerprint, KeyTable)>> {
-    let fingerprint = read_fingerprint(dir)?;
+    let mut fingerprint = read_fingerprint(dir)?;
     if previous == Some(&fingerprint) {
         return Ok(None);
     }
@@ -134,24 +134,44 @@ fn read_if_changed(
             "more API keys than the limit; those from this name on are ignored"
         );
     }
+
+    // One bad file must not keep the others from being revoked or added.
     let mut table = KeyTable::new();
+    let mut unreadable = BTreeSet::new();
     for (name, size, _) in accepted {
-        let text = match size {
-            0..=MAX_FILE_BYTES => std::fs::read_to_string(dir.join(name))?,
-            _ => String::new(),
-        };
-        match Digest::parse(text.trim()) {
-            Ok(digest) => {
+        match read_digest(&dir.join(name), *size) {
+            Ok(Some(digest)) => {
                 table.insert(digest, caller_for_key(name));
             }
-            Err(error) => tracing::error!(key = name, %error, "API key ignored; its file must hold its digest"),
+            Ok(None) => tracing::error!(key = name, "API key ignored; its file must hold its digest, sha256:…"),
+            Err(error) => {
+                tracing::error!(key = name, %error, "API key ignored; its file cannot be read");
+                unreadable.insert(name.clone());
+            }
         }
     }
+
+    // The next reload then finds a change, and tries these files again.
+    fingerprint.retain(|(name, ..)| !unreadable.contains(name));
     Ok(Some((fingerprint, table)))
+}
+
+/// Returns `None` if the file holds anything but a digest.
+fn read_digest(file: &Path, size: u64) -> std::io::Result<Option<Digest>> {
+    if size > MAX_FILE_BYTES {
+        return Ok(None);
+    }
+    let bytes = std::fs::read(file)?;
+    let decoded = confman_formats::decode(&bytes, None).ok();
+    Ok(decoded.and_then(|decoded| Digest::parse(decoded.text.trim()).ok()))
 }
 
 fn read_fingerprint(dir: &Path) -> std::io::Result<DirFingerprint> {
     let mut files = Vec::new();
+    // Removing the directory removes every key.
+    if !dir.try_exists()? {
+        return Ok(files);
+    }
     for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
         let Ok(name) = entry.file_name().into_string() else {
@@ -161,8 +181,10 @@ fn read_fingerprint(dir: &Path) -> std::io::Result<DirFingerprint> {
         if name.starts_with('.') || name.len() > Principal::MAX_NAME_BYTES {
             continue;
         }
-        let metadata = std::fs::metadata(entry.path())?;
-        if metadata.is_file() {
+        // The symlink of a removed entry dangles for a while.
+        if let Ok(metadata) = std::fs::metadata(entry.path())
+            && metadata.is_file()
+        {
             files.push((name, metadata.len(), metadata.modified().ok()));
         }
     }
@@ -248,5 +270,16 @@ mod tests {
         std::fs::remove_file(&path).expect("the file can be removed");
         let (_, table) = read(Some(&previous)).expect("changed");
         assert!(table.is_empty());
+    }
+
+    #[test]
+    fn key_saved_by_windows_powershell_is_loaded() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let digest = Digest::of(b"key");
+        let text = format!("\u{feff}{digest}\r\n");
+        let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        std::fs::write(dir.path().join("reader"), utf16).expect("the file can be written");
+        let (_, table) = read_if_changed(dir.path(), None).expect("readable").expect("new");
+        assert!(table.contains_key(&digest));
     }
 }

@@ -8,7 +8,7 @@ use confman_node::time::now;
 use serde_json::{Value, json};
 
 use crate::api::writing::DevNode;
-use crate::harness::http::typed_client;
+use crate::harness::http::{streaming_client, typed_client};
 
 /// Starts a node with `/teams/a` and `/teams/b`, where `key:bot` and `key:teams/a/bot` are editors.
 async fn setup() -> DevNode {
@@ -149,6 +149,26 @@ async fn long_poll_with_revoked_key_returns_unauthorized() {
     };
     let (response, _) = tokio::join!(waiting, revoking);
     response.assert_status(401);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stream_of_revoked_key_gets_no_later_value() {
+    let dev = setup().await;
+    let key = dev.issue("teams/a/bot", json!({"namespace": "/teams/a"}), None).await;
+    let url = format!("http://{}/api/v1/watch/teams/a?values=true", dev.node.addresses().http);
+    let stream = streaming_client().get(url).bearer_auth(key).send().await;
+    let stream = stream.expect("an answer");
+    let put = |value: &'static str| dev.api.put("/config/teams/a/colour", value);
+
+    let revoked = dev.api.delete("/keys/teams/a/bot").json(json!({})).await;
+    assert!((200..300).contains(&revoked.status), "{}", revoked.text);
+    put("crimson").await.assert_status(200);
+
+    let events = stream.text().await.expect("the stream ends");
+    assert!(
+        events.contains("unauthorized") && !events.contains("crimson"),
+        "{events}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,6 +10,7 @@ use confman_api::limits;
 use confman_api::watch::ChangeKind;
 use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
+use confman_launcher::wait::eventually;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
@@ -283,6 +284,25 @@ async fn stream_sends_heartbeats_and_closes_on_key_removal() {
     let (mut stream, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
     stream.wait_heartbeat().await;
     std::fs::remove_file(cluster.path("keys").join("reader")).expect("the key can be removed");
+    stream.assert_closed("unauthorized").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn key_removed_beside_bad_files_gets_no_further_event() {
+    let cluster = cluster(Settings::nodes(1)).await;
+    let (mut stream, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
+    let keys = cluster.path("keys");
+    std::fs::write(keys.join("binary"), b"\xff\xff\x00").expect("the file can be written");
+    std::os::unix::fs::symlink("..data/gone", keys.join("dangling")).expect("the link can be made");
+    std::fs::remove_file(keys.join("reader")).expect("the key can be removed");
+    eventually("the key is refused", async || {
+        let status = cluster.api(0).get("/whoami").await.status;
+        (status == 401).then_some(()).ok_or(status)
+    })
+    .await;
+
+    let roles = [(Role::Publisher, "key:reader"), (Role::Viewer, "key:other")];
+    redeclare(&cluster, APPS, "/apps", &roles).await;
     stream.assert_closed("unauthorized").await;
 }
 

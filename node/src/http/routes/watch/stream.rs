@@ -42,7 +42,7 @@ pub(super) enum StreamRecipient {
     Operator,
 }
 
-/// A client's credential, checked repeatedly because credentials and roles can expire while the stream is open.
+/// A client's credential, checked before every event, because it can expire or be revoked while the stream is open.
 pub(super) struct ClientSession {
     authenticator: Arc<Authenticator>,
     /// `None` for an anonymous caller.
@@ -115,7 +115,7 @@ pub(super) struct EventStream {
     with_values: Option<Box<Validator>>,
     /// The first frame, until it has been sent.
     opening_frame: Option<Bytes>,
-    /// When the next heartbeat and credential check are due.
+    /// When the next heartbeat is due.
     heartbeat_at: Instant,
     is_closed: bool,
 }
@@ -174,26 +174,27 @@ impl EventStream {
             } else {
                 None
             };
-            let Some(event) = event else {
-                self.heartbeat_at = next_heartbeat();
-                // Boxed, because this large future is rarely needed.
-                Box::pin(self.recipient.authenticate()).await?;
-                self.check_access()?;
-                return Ok(HEARTBEAT);
-            };
-            match event {
-                WatcherEvent::Change(change) => {
-                    self.check_access()?;
-                    let feed = self.watcher.feed();
-                    if self.staged.shows(&feed.state().namespaces(), &change)
-                        && self.recipient.may_read(feed, &change.namespace)
-                    {
-                        let with_value = self.may_show_value(&change).await;
-                        return self.encode_change(&change, with_value);
-                    }
+            let change = match event {
+                Some(WatcherEvent::Change(change)) => change,
+                Some(WatcherEvent::Closed(reason)) => return Err(reason),
+                Some(WatcherEvent::Woken) => {
+                    self.check_access().await?;
+                    continue;
                 }
-                WatcherEvent::Woken => self.check_access()?,
-                WatcherEvent::Closed(reason) => return Err(reason),
+                None => {
+                    self.heartbeat_at = next_heartbeat();
+                    self.check_access().await?;
+                    return Ok(HEARTBEAT);
+                }
+            };
+
+            self.check_access().await?;
+            let feed = self.watcher.feed();
+            if self.staged.shows(&feed.state().namespaces(), &change)
+                && self.recipient.may_read(feed, &change.namespace)
+            {
+                let with_value = self.may_show_value(&change).await;
+                return self.encode_change(&change, with_value);
             }
         }
     }
@@ -207,7 +208,11 @@ impl EventStream {
         Some(format_event(None, RESET_EVENT, &ResetView { reason, index }))
     }
 
-    fn check_access(&self) -> Result<(), ClosedReason> {
+    /// Checks the credential and the role, as a new request would.
+    async fn check_access(&mut self) -> Result<(), ClosedReason> {
+        // Boxed, to keep the future of an idle stream small.
+        Box::pin(self.recipient.authenticate()).await?;
+
         let (feed, namespace) = (self.watcher.feed(), &self.watcher.scope().namespace);
         let exists = feed.state().namespace(namespace).is_some();
         if exists && self.recipient.may_read(feed, namespace) {
