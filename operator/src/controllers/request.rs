@@ -264,9 +264,9 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
         }
     }
     let view = result.request.as_ref();
-    // The request of a `ConfigSet` is deleted if it holds something erased. The result is true if that must wait.
+    // The object is deleted if it holds something erased. The result is true if that must wait.
     if let Some(view) = view
-        && Box::pin(erased::delete_or_postpone(summary, view, context)).await?
+        && Box::pin(erased::delete_or_postpone(summary, &observed.object, view, context)).await?
     {
         return Ok(Requeue::Backoff);
     }

@@ -1,6 +1,6 @@
 //! `erase`: two admins who have only Kubernetes logins remove a pasted secret.
 
-use confman_crds::PublishRequest;
+use confman_crds::{PublishRequest, PublishRequestStatus};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::{ensure, eventually};
 
@@ -37,18 +37,15 @@ async fn two_admins_erase_pasted_value_and_comments() {
     assert_shows(&confirm(&format!("approve {fixed} --context bob")), 0, &["version 2"]);
     assert_shows(&run("erase payments/db --version 1 --dry-run"), 3, &["cannot erase"]);
     let plan = run(&format!("{erase} --dry-run"));
-    let parts = [
-        "version 1 of db",
-        "Rotate the secret",
-        "delete publishrequest",
-        &pasted,
-        &fixed,
-    ];
-    assert_shows(&plan, 0, &parts);
-    assert!(!plan.0.contains(SECRET), "{}", plan.0);
+    assert_shows(&plan, 0, &["version 1 of db", "Rotate the secret", &pasted]);
+    for wrong in [SECRET, "delete publishrequest"] {
+        assert!(!plan.0.contains(wrong), "{}", plan.0);
+    }
     assert_shows(&run(erase), 2, &["add --yes"]);
     assert_shows(&run("review --all"), 0, &["No request is open"]);
 
+    let requests = cluster.world.api::<PublishRequest>("admin").await;
+    let uid = requests.must_get(&pasted).await.metadata.uid.expect("a UID");
     let requested = confirm(erase);
     assert_shows(
         &requested,
@@ -67,9 +64,11 @@ async fn two_admins_erase_pasted_value_and_comments() {
     assert_shows(&run("rollback payments/db --to-version 1"), 3, &["was erased"]);
     assert_shows(&run(&format!("revert {fixed}")), 3, &["was erased"]);
 
+    // From here on only the nodes have the request.
+    requests.wait_gone(&pasted).await;
     let numbered = ["#1 user:ada", "step 1: Approved by user:bob", "Erased values"];
-    assert_shows(&run(&format!("review {pasted}")), 0, &numbered);
-    let erase = format!("erase --request {pasted} --comment 1 --step 1 --yes --context platform");
+    assert_shows(&run(&format!("review {uid}")), 0, &numbered);
+    let erase = format!("erase --request {uid} --comment 1 --step 1 --yes --context platform");
     let rejected = confirm(&format!("reject {} --context bob", erasure_id(&run(&erase))));
     assert_shows(&rejected, 0, &["comment 1 on request", "rejected"]);
     let withdrawn = run(&format!("withdraw {} --context platform", erasure_id(&run(&erase))));
@@ -79,10 +78,6 @@ async fn two_admins_erase_pasted_value_and_comments() {
     assert_shows(&direct, 0, &["comment 1 on request", "audit event"]);
     assert_shows(&confirm(&format!("approve {id} --context bob")), 0, &["has finished"]);
 
-    // The object keeps its spec, so the request is read from the nodes, by its ID.
-    let (uid, _) = terminal.capture(&format!(
-        "kubectl get publishrequest {pasted} -o jsonpath={{.metadata.uid}}"
-    ));
     for line in [
         format!("review {uid}").as_str(),
         "audit payments -o json",
@@ -93,6 +88,62 @@ async fn two_admins_erase_pasted_value_and_comments() {
         assert!(!output.0.contains(SECRET), "{}", output.0);
     }
     assert_shows(&run("audit --verify"), 0, &["is intact"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn applying_manifests_again_after_an_erasure_publishes_nothing() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
+    let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line}"));
+    let requests = cluster.world.api::<PublishRequest>("admin").await;
+    let apply = |name: &str, label: &str| {
+        let request = serde_json::json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest",
+            "metadata": {"name": name, "labels": {label: "apps"}},
+            "spec": {"namespaceRef": {"name": "payments"}, "key": "db", "text": SECRET}});
+        assert_shows(
+            &terminal.capture(&format!("echo '{request}' | kubectl apply -f -")),
+            0,
+            &[],
+        );
+    };
+    for (name, label, decision) in [
+        ("tracked", "kustomize.toolkit.fluxcd.io/name", "reject"),
+        ("rejected", "team", "reject"),
+        ("published", "team", "approve"),
+    ] {
+        apply(name, label);
+        let is_accepted = |it: &PublishRequest| it.status.as_ref().is_some_and(|status| status.state.is_some());
+        requests.wait_until(name, "it awaits review", is_accepted).await;
+        assert_shows(&confirm(&format!("{decision} {name} --context bob")), 0, &[]);
+    }
+    let fixed = request_name(&run("submit payments/db harmless"));
+    assert_shows(&confirm(&format!("approve {fixed} --context bob")), 0, &["version 2"]);
+
+    let requested = run("erase payments/db --version 1 --yes --context platform");
+    assert_shows(
+        &requested,
+        0,
+        &["delete publishrequest tracked", "delete publishrequest rejected"],
+    );
+    assert!(
+        !requested.0.contains("delete publishrequest published"),
+        "{}",
+        requested.0
+    );
+    let approved = confirm(&format!("approve {} --context bob", erasure_id(&requested)));
+    assert_shows(&approved, 0, &["has finished"]);
+    requests.wait_gone("published").await;
+    // A request is archived only after the reconcile that could have deleted it.
+    let is_settled = |status: &PublishRequestStatus| status.archived && !format!("{status:?}").contains(SECRET);
+    for name in ["tracked", "rejected", fixed.as_str()] {
+        let is_kept = |it: &PublishRequest| it.status.as_ref().is_some_and(is_settled);
+        requests.wait_until(name, "its status is rewritten", is_kept).await;
+    }
+
+    apply("published", "team");
+    requests.wait_reason("published", "AlreadyApplied").await;
+    assert_shows(&run("get payments/db"), 0, &["harmless"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -197,11 +248,15 @@ async fn erasure_during_operator_outage_reaches_archived_requests() {
     let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
     let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line}"));
-    for value in [SECRET, "harmless"] {
+    let [pasted, _] = [SECRET, "harmless"].map(|value| {
         let name = request_name(&run(&format!("submit payments/db {value}")));
         assert_shows(&confirm(&format!("approve {name} --context bob")), 0, &["published"]);
-    }
+        name
+    });
+    // This object stays, so its status must be rewritten.
     let name = request_name(&run("submit payments/other fine"));
+    let track = format!("kubectl label publishrequest {name} kustomize.toolkit.fluxcd.io/name=apps --context admin");
+    assert_shows(&terminal.capture(&track), 0, &[]);
     assert_shows(
         &confirm(&format!("reject {name} -m not-{SECRET} --context bob")),
         0,
@@ -222,6 +277,8 @@ async fn erasure_during_operator_outage_reaches_archived_requests() {
     let id = erasure_id(&terminal.capture(&erase));
     let approve = async { assert_shows(&confirm(&format!("approve {id} --context bob")), 0, &["has finished"]) };
     cluster.without_operator(approve).await;
+    let requests = cluster.world.api::<PublishRequest>("admin").await;
+    requests.wait_gone(&pasted).await;
     eventually("no status has the text", async || {
         let (listed, code) = statuses();
         ensure(code == Some(0) && !listed.contains(SECRET), listed)

@@ -27,6 +27,7 @@ mod review_rules;
 pub mod rollout;
 mod subject;
 pub mod text;
+pub mod tracking;
 pub mod users;
 pub mod warnings;
 mod webhook;

@@ -91,8 +91,10 @@ async fn send(request: &RequestSummary, patch: Value, context: &Context) -> Resu
 pub(crate) fn is_outdated(request: &RequestSummary, stored: &PublishRequestStatus, view: &PublishRequestView) -> bool {
     let mut current = stored.clone();
     status::copy_from_view(view, &mut current);
-    let must_be_deleted = request.spec.config_set_ref.is_some() && erased::has_erased_part(view);
-    current != *stored || must_be_deleted || erased::has_outdated_comment(stored, view)
+    // The summary does not show whether the object was applied, so a reconcile decides about an untracked one.
+    let is_tracked = request.spec.config_set_ref.is_none() && request.is_managed_by_deploy_tool();
+    let may_be_deleted = !is_tracked && erased::has_erased_part(view);
+    current != *stored || may_be_deleted || erased::has_outdated_comment(stored, view)
 }
 
 #[cfg(test)]

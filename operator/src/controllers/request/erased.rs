@@ -1,5 +1,5 @@
-//! Deletes a `PublishRequest` that the operator made for a `ConfigSet` once the nodes have erased a part of it. Its spec
-//! and reviews are stamped, so they cannot be rewritten like the rest of its status.
+//! Deletes a finished `PublishRequest` once the nodes have erased a part of it. Its spec and reviews are stamped, so they
+//! cannot be rewritten like the rest of its status.
 //!
 //! An *erasure* removes a value, a reason or a comment from the nodes' history, such as a password that was published
 //! by mistake. The Kubernetes object would still hold that text, so the whole object has to go.
@@ -7,6 +7,7 @@
 use confman_api::internal::{PublishRequestView, RequestState};
 use confman_crds::{ConfigSet, PublishRequest, PublishRequestStatus};
 use confman_translate::config_set::build_request;
+use confman_translate::tracking::outlasts_erasure;
 use kube::ResourceExt as _;
 
 use crate::error::Error;
@@ -40,33 +41,40 @@ fn has_erased_review(view: &PublishRequestView) -> bool {
     view.review.iter().any(|review| review.comment_erased == Some(true))
 }
 
-/// Deletes the object if it is the operator's and holds something erased. Returns true if that has to wait.
+/// Deletes `object` if it holds something erased, unless its manifest must go first. Returns true if that has to wait.
 pub(super) async fn delete_or_postpone(
     summary: &RequestSummary,
+    object: &PublishRequest,
     view: &PublishRequestView,
     context: &Context,
 ) -> Result<bool, Error> {
-    let Some(set_ref) = summary.spec.config_set_ref.as_ref().filter(|_| view.state.is_final()) else {
+    if !view.state.is_final() || !has_erased_part(view) {
         return Ok(false);
-    };
-    let is_in_spec = has_erased_value(view) || has_erased_reason(view);
-    if !is_in_spec && !has_erased_review(view) {
+    }
+    // The rules below read the outcome from the stored status.
+    if !summary.is_final() {
+        return Ok(true);
+    }
+    if outlasts_erasure(object) {
         return Ok(false);
     }
     // An undo is written to the object, and a rollout reports to it.
     let is_active = summary.status.is_delivering || summary.is_undoable(jiff::Timestamp::now());
-    if !summary.is_final() || (is_active && !has_erased_value(view)) {
+    if is_active && !has_erased_value(view) {
         return Ok(true);
     }
+
     let namespace = summary.namespace().unwrap_or_default();
-    let set = context
-        .namespaced_api::<ConfigSet>(&namespace)
-        .get_opt(&set_ref.name)
-        .await;
-    let set = set.map_err(Error::kubernetes("read the ConfigSet"))?;
-    if set.is_some_and(|set| is_needed_by(&set, summary, is_in_spec)) {
-        return Ok(true);
+    if let Some(set_ref) = &summary.spec.config_set_ref {
+        let sets = context.namespaced_api::<ConfigSet>(&namespace);
+        let set = sets.get_opt(&set_ref.name).await;
+        let set = set.map_err(Error::kubernetes("read the ConfigSet"))?;
+        let is_in_spec = has_erased_value(view) || has_erased_reason(view);
+        if set.is_some_and(|set| is_needed_by(&set, summary, is_in_spec)) {
+            return Ok(true);
+        }
     }
+
     let params = deletion::with_uid(summary.uid());
     let api = context.namespaced_api::<PublishRequest>(&namespace);
     deletion::delete(&api, &summary.name_any(), params, "delete an erased PublishRequest").await?;

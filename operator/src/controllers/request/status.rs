@@ -11,6 +11,7 @@ use confman_api::publish_request::StepView;
 use confman_api::setting_name::show_keys;
 use confman_api::warning::Warning;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone, Violation};
+use confman_translate::tracking::is_tracked;
 use confman_translate::{changes, inheritance, publishing};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Resource as _, ResourceExt as _};
@@ -23,7 +24,7 @@ use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
 use crate::rollout_phase::saturating_i64;
-use crate::runtime::caches::request_summary::{RequestSummary, is_tracked};
+use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
@@ -241,12 +242,12 @@ pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishR
     status.base_versions = (!request.changes.is_empty()).then(|| base_versions.collect());
 
     let review = request.review.as_ref();
-    // The cluster omits the diff once its base version is no longer retained; keep the last one then.
+    // The cluster omits the diff once its base version is no longer retained. An open request then keeps the last one.
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
         status.diff = Some(changes::render_for_status(diff, &request.id));
         status.effective = inheritance::truncate_for_status(&inheritance::effective_lines(request));
-    } else if request.sensitive || has_erased_value(request) {
-        // The stored diff may date from before the key became a secret, or before its value was erased.
+    } else if request.sensitive || request.state.is_final() {
+        // The stored diff may date from before a key became a secret, or before one of its values was erased.
         (status.diff, status.effective) = Default::default();
     }
     status.needs_admin = needs_admin(request);
@@ -255,6 +256,7 @@ pub(super) fn copy_from_view(request: &PublishRequestView, status: &mut PublishR
     if !request.state.is_final() {
         status.warnings = to_status_warnings(&request.warnings);
     } else if has_erased_value(request)
+        || status.diff.is_none()
         || decided_diff
             .is_some_and(|old| changes::may_hide_more(&old, &show_keys(status.diff.clone().unwrap_or_default())))
     {

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use confman_api::ids::Period;
 use confman_api::internal::RequestState;
 use confman_crds::{PendingKey, PublishRequest};
+use confman_translate::tracking::{TRACKING_KEYS, is_tracked};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use kube::Resource;
 use serde::de::{Error as _, IgnoredAny};
@@ -179,16 +180,6 @@ pub(crate) struct StepSummary {
     pub(crate) index: i64,
 }
 
-/// Labels and annotations by which Argo CD, Flux and Helm track the objects that they manage.
-const TRACKING_KEYS: [&str; 6] = [
-    "app.kubernetes.io/instance",
-    "argocd.argoproj.io/instance",
-    "argocd.argoproj.io/tracking-id",
-    "helm.toolkit.fluxcd.io/name",
-    "kustomize.toolkit.fluxcd.io/name",
-    "meta.helm.sh/release-name",
-];
-
 impl RequestSummary {
     /// Whether the request is in a terminal state. A published request may still be undone: see [`Self::undo_until`].
     pub(crate) fn is_final(&self) -> bool {
@@ -250,12 +241,6 @@ impl RequestSummary {
     pub(crate) fn is_managed_by_deploy_tool(&self) -> bool {
         is_tracked(&self.metadata)
     }
-}
-
-/// Whether Argo CD, Flux or Helm has marked the object as its own.
-pub(crate) fn is_tracked(metadata: &ObjectMeta) -> bool {
-    let mut maps = [&metadata.labels, &metadata.annotations].into_iter().flatten();
-    maps.any(|map| TRACKING_KEYS.iter().any(|name| map.contains_key(*name)))
 }
 
 #[derive(Deserialize)]

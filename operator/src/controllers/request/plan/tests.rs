@@ -551,6 +551,18 @@ fn status_shows_diff_approvers_and_violations() {
     assert!(solved.violations.is_empty());
 }
 
+#[test]
+fn finished_request_drops_the_diff_that_the_nodes_no_longer_have() {
+    for (state, is_kept) in [(RequestState::PendingReview, true), (RequestState::Published, false)] {
+        let mut view = submitted_view(state, &[(StepKind::Submitted, "ada")]);
+        let stored = status_of(&observed(&[], view.clone()));
+        review_of(&mut view).diff = None;
+        let mut later = observed(&[], view);
+        later.object.status = Some(stored);
+        assert_eq!(status_of(&later).diff.is_some(), is_kept, "{state}");
+    }
+}
+
 fn describe_status(observed: &Observed) -> String {
     let next = status_of(observed);
     let mut lines = vec![next.state.clone().unwrap_or_default()];
