@@ -16,7 +16,7 @@ pub const FINISHED: &str = confman_core::sweep::Erasure::FINISHED;
 pub const BEYOND_REACH: [&str; 7] = [
     "Rotate the secret: whoever could read it may have kept it.",
     "Backups and audit exports from before the erasure keep it, as do removed volumes and the before-recovery-* folders of a recovery.",
-    "Your own PublishRequests and ConfigSets keep it, as do Events until they expire, and the backups of etcd. The operator removes its copies.",
+    "ConfigSets keep it, as do Events until they expire, and the backups of etcd. The operator deletes finished PublishRequests, except those of Argo CD, Flux or Helm, and unpublished ones from `kubectl apply`.",
     "Git, pull requests, webhook receivers, log collectors and the applications that read it keep it.",
     "Digests and hashes stay, so a short or common value or text can be confirmed by guessing.",
     "A current description, tag or label stays: change it first. Other settings, such as schemas and the reasons of freezes, are not searched.",

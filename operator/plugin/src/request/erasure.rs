@@ -10,21 +10,21 @@ use std::time::Duration;
 
 use confman_api::audit::{AuditKind, StoredSentence};
 use confman_api::client::{AuditOrder, AuditQuery, RequestFilter};
-use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView, FINISHED};
-use confman_api::ids::RequestId;
+use confman_api::erasure::{CopyView, ErasureBody, ErasureView, FINISHED};
 use confman_api::internal::Operation;
 use confman_api::listing::Paging;
-use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
+use confman_api::publish_request::{ObjectView, PublishRequestItem, PublishRequestView};
 use confman_api::setting_name::to_shown;
 use confman_crds::PublishRequest;
-use kube::ResourceExt as _;
+use confman_translate::tracking::outlasts_erasure;
+use kube::{Api, ResourceExt as _};
 
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::output::table::{Cell, Table, WARNING};
 use crate::request::outcome::with_progress;
-use crate::request::{format_fields, inbox, is_final, purge};
+use crate::request::{format_fields, inbox, is_final, named, purge};
 use crate::text::sanitize;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -42,8 +42,10 @@ pub(crate) fn body_of(request: &PublishRequestView) -> Option<ErasureBody> {
 pub(crate) struct Plan {
     pub(crate) body: ErasureBody,
     pub(crate) view: ErasureView,
-    /// The requests in the caller's Kubernetes namespace, if they can be read.
+    /// The requests in the caller's Kubernetes namespace and those with a copy, as far as they can be read.
     objects: Vec<PublishRequest>,
+    /// The requests with a copy whose objects cannot be read.
+    unreadable: Vec<ObjectView>,
 }
 
 impl Plan {
@@ -51,11 +53,43 @@ impl Plan {
         let view = nodes.client.plan_erasure(&body).await;
         let view = view.map_err(|error| nodes.to_failure(&format!("erase within {}", body.namespace), &error))?;
         let connection = nodes.object_uid.as_ref().and_then(|_| Connection::open(options).ok());
-        let objects = match connection {
+        let objects = match &connection {
             Some(connection) => connection.list::<PublishRequest>().await.unwrap_or_default(),
             None => Vec::new(),
         };
-        Ok(Self { body, view, objects })
+        let mut plan = Self {
+            body,
+            view,
+            objects,
+            unreadable: Vec::new(),
+        };
+        Box::pin(plan.add_unlisted_objects(nodes, connection.as_ref())).await;
+        Ok(plan)
+    }
+
+    /// Reads the remaining objects with a copy, such as those of other Kubernetes namespaces.
+    async fn add_unlisted_objects(&mut self, nodes: &NodeConnection, connection: Option<&Connection>) {
+        let ids = self.view.copies.iter().filter_map(|copy| copy.request.clone());
+        let unlisted: BTreeSet<_> = ids.filter(|id| self.find_object(id.as_str()).is_none()).collect();
+        let references = Box::pin(named::find_objects(nodes, unlisted)).await;
+
+        let Some(connection) = connection else {
+            self.unreadable.extend(references.into_values());
+            return;
+        };
+        for reference in references.into_values() {
+            let api = Api::<PublishRequest>::namespaced(connection.client.clone(), &reference.kubernetes_namespace);
+            let found = api.get_opt(&reference.name).await;
+            match found {
+                Ok(object) => self.objects.extend(object),
+                Err(_) => self.unreadable.push(reference),
+            }
+        }
+    }
+
+    /// A request's ID is the UID of its object.
+    fn find_object(&self, id: &str) -> Option<&PublishRequest> {
+        self.objects.iter().find(|it| it.metadata.uid.as_deref() == Some(id))
     }
 
     pub(crate) fn render(&self) -> String {
@@ -107,57 +141,49 @@ impl Plan {
     /// The nodes name a request by the UID of its object, which users do not know.
     fn with_names(&self, sentence: &str) -> String {
         let composed = StoredSentence::read(sentence).compose(|id| {
-            let object = self
-                .objects
-                .iter()
-                .find(|it| it.metadata.uid.as_deref() == Some(id.as_str()));
+            let object = self.find_object(id.as_str());
             object.map_or_else(|| id.to_string(), PublishRequest::name_any)
         });
         to_shown(&composed).into_owned()
     }
 
-    /// Names the objects of the closed requests with a copy, and those whose diff shows it as the old value. The
-    /// operator deletes those of `ConfigSet`s itself.
-    fn object_advice(&self) -> Option<String> {
+    /// Names the objects with a copy that the operator does not delete, and those of which that is not known.
+    fn object_advice(&self) -> Vec<String> {
         let ids = self.view.copies.iter().filter_map(|copy| copy.request.as_ref());
-        let requests: BTreeSet<_> = ids.map(RequestId::as_str).collect();
-        let has_copy = |it: &PublishRequest| it.uid().is_some_and(|uid| requests.contains(uid.as_str()));
-        let holders: Vec<_> = self.objects.iter().filter(|it| has_copy(it)).collect();
-        let is_value = |it: &ErasureTarget| {
-            matches!(
-                it,
-                ErasureTarget::Version { .. } | ErasureTarget::Values { .. } | ErasureTarget::Place { .. }
-            )
-        };
-        let erases_value = self.body.targets.iter().any(is_value);
-        let shows_copy = |it: &PublishRequest| erases_value && holders.iter().any(|holder| replaces(it, holder));
-        let found = self
-            .objects
+        let kept: Vec<_> = ids
+            .filter_map(|id| self.find_object(id.as_str()))
+            .filter(|it| is_final(it) && outlasts_erasure(it))
+            .map(|it| {
+                format!(
+                    "kubectl -n {} delete publishrequest {}",
+                    it.namespace().unwrap_or_default(),
+                    it.name_any()
+                )
+            })
+            .collect();
+        let unreadable: Vec<_> = self
+            .unreadable
             .iter()
-            .filter(|it| is_final(it) && it.spec.config_set_ref.is_none() && (has_copy(it) || shows_copy(it)));
-        let names: Vec<_> = found.map(PublishRequest::name_any).collect();
-        let namespace = self.objects.first().filter(|_| !names.is_empty())?.namespace()?;
-        Some(format!(
-            "These objects may hold it in their spec or status. Delete them afterwards:\n    kubectl -n {namespace} delete \
-             publishrequest {}",
-            names.join(" ")
-        ))
-    }
-}
+            .map(|it| format!("kubectl -n {} get publishrequest {}", it.kubernetes_namespace, it.name))
+            .collect();
 
-/// Whether the diff of `later` removes a line that `earlier` adds, in a request for one of the same keys.
-fn replaces(later: &PublishRequest, earlier: &PublishRequest) -> bool {
-    fn lines(object: &PublishRequest, sign: char) -> BTreeSet<&str> {
-        let diff = object.status.as_ref().and_then(|it| it.diff.as_deref());
-        let lines = diff.unwrap_or_default().lines();
-        lines.filter_map(|it| it.strip_prefix(sign)).collect()
+        let mut notes = Vec::new();
+        if !kept.is_empty() {
+            notes.push(format!(
+                "These objects keep it, because their manifests would create them again. Remove each manifest from Git \
+                 or its folder, then run:\n    {}",
+                kept.join("\n    ")
+            ));
+        }
+        if !unreadable.is_empty() {
+            notes.push(format!(
+                "These objects may keep it, and could not be read. Have someone check afterwards that they are \
+                 gone:\n    {}",
+                unreadable.join("\n    ")
+            ));
+        }
+        notes
     }
-    later.spec.namespace_ref.name == earlier.spec.namespace_ref.name
-        && later
-            .spec
-            .keys()
-            .any(|key| earlier.spec.keys().any(|other| to_shown(other) == to_shown(key)))
-        && !lines(later, '-').is_disjoint(&lines(earlier, '+'))
 }
 
 /// Waits until every member has purged the approved erasure `request`, as far as the caller can see, and says how it ended.
@@ -263,9 +289,10 @@ mod tests {
     use super::*;
     use crate::request::example;
 
-    fn object(name: &str, diff: &str) -> PublishRequest {
-        let (mut object, _) = example(&json!({"state": "Published", "diff": diff}));
+    fn object(name: &str, label: &str) -> PublishRequest {
+        let (mut object, _) = example(&json!({"state": "Published", "diff": "+hunter2\n"}));
         (object.metadata.name, object.metadata.uid) = (Some(name.to_owned()), Some(format!("uid-{name}")));
+        object.labels_mut().insert(label.to_owned(), "apps".to_owned());
         object
     }
 
@@ -274,22 +301,28 @@ mod tests {
         let body = json!({"namespace": "/teams", "targets": [{"kind": "values", "requestId": "uid-pasted"}]});
         let view = json!({"beyondReach": ["Rotate the secret."], "copies": [
             {"namespace": "/teams/payments", "place": "a request", "request": "uid-pasted"},
+            {"namespace": "/teams/payments", "place": "a request", "request": "uid-in-git"},
             {"namespace": "/teams/shop", "place": "version 2 of token", "kept": "it is live\u{1b}[2J"}]});
         let plan = Plan {
             body: serde_json::from_value(body).expect("a body"),
             view: serde_json::from_value(view).expect("a view"),
             objects: vec![
-                object("pasted", "+hunter2\n"),
-                object("fixed", "-hunter2\n+1\n"),
-                object("later", "-1\n+2\n"),
+                object("pasted", "team"),
+                object("in-git", "kustomize.toolkit.fluxcd.io/name"),
+                object("unrelated", "kustomize.toolkit.fluxcd.io/name"),
             ],
+            unreadable: vec![ObjectView {
+                kubernetes_namespace: "shop".to_owned(),
+                name: "hidden".to_owned(),
+            }],
         };
         let (text, kept) = (plan.render(), plan.render_kept());
         for part in [
             "the values of request pasted",
             "stays: it is live\\u{1b}[2J",
             "- Rotate the secret.",
-            "kubectl -n apps delete publishrequest pasted fixed\n",
+            "then run:\n    kubectl -n apps delete publishrequest in-git\n- ",
+            "kubectl -n shop get publishrequest hidden\n",
         ] {
             assert!(text.contains(part), "{part}: {text}");
         }
