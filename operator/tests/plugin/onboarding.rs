@@ -29,8 +29,10 @@ async fn create_application(team: &World) {
         "volumes": [{"name": "etc", "configMap": {"name": "files"}}]});
     let deployment = json!({"metadata": {"name": "web"}, "spec": {"replicas": 1, "selector": {"matchLabels": labels},
         "template": {"metadata": {"labels": labels}, "spec": pod}}});
-    let stateful_set = json!({"metadata": {"name": "db"}, "spec": {"replicas": 0, "serviceName": "db",
+    let mut stateful_set = json!({"metadata": {"name": "db"}, "spec": {"replicas": 0, "serviceName": "db",
         "selector": {"matchLabels": {"app": "db"}}, "template": {"metadata": {"labels": {"app": "db"}}, "spec": pod}}});
+    // The account that the Deployment gets when it becomes a reader.
+    stateful_set["spec"]["template"]["spec"]["serviceAccountName"] = json!("web");
     team.api::<Deployment>("admin").await.must_create(deployment).await;
     team.api::<StatefulSet>("admin").await.must_create(stateful_set).await;
 }
@@ -189,13 +191,13 @@ async fn stateful_set_moves_and_a_team_admin_adds_a_reader() {
     assert_shows(&hidden, 1, &["is forbidden"]);
     let reader = format!("kubectl confman {lead} onboard /teams/shop deploy/web --reader");
     let deploying = reader.replace(lead, deployer);
-    let subject = format!("serviceaccount:{}/default", team.namespace);
+    assert_shows(&run(&format!("{reader} --apply")), 3, &["ServiceAccount default"]);
+    assert_eq!(get("confignamespace shop", "{.spec.roles.viewer[*]}"), "");
+    let follow_advice = format!("{reader} 2>&1 | sed -n 's/^  kubectl -n /kubectl --context admin -n /p' | bash -e");
+    assert_shows(&run(&follow_advice), 0, &["serviceaccount/web created"]);
+    let subject = format!("serviceaccount:{}/web", team.namespace);
     assert_shows(&run(&deploying), 0, &[&subject, "approve namespace/shop"]);
-    let waiting = [
-        "ServiceAccount default",
-        "another admin of /teams/shop",
-        "Deployment web is unchanged so far",
-    ];
+    let waiting = ["another admin of /teams/shop", "Deployment web is unchanged so far"];
     assert_shows(&run(&format!("{reader} --apply")), 0, &waiting);
     assert_eq!(get("deployment web", "{..volumes[*].name}"), "etc");
 

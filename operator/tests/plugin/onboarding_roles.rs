@@ -37,6 +37,8 @@ impl Shop {
             deploy(&terminal, name, "1");
             create_workload(&team, name).await;
         }
+        let own_account = "kubectl --context admin set serviceaccount deployment/api api";
+        assert_shows(&terminal.capture(own_account), 0, &[]);
         let plugin = format!(
             "kubectl confman --context platform --confman {}/demo",
             cluster.world.namespace

@@ -46,6 +46,12 @@ pub(super) fn desired(
     Ok(object)
 }
 
+pub(super) fn has_role(object: &ConfigNamespace, subject: &Principal) -> bool {
+    let roles = object.spec.roles.iter();
+    let mut lists = roles.flat_map(|it| [&it.viewer, &it.editor, &it.publisher, &it.admin]);
+    lists.any(|subjects| subjects.contains(&subject.to_string()))
+}
+
 /// Gives `role` to `subject`, unless it has that or a stronger one.
 fn grant(roles: &mut Roles, role: Role, subject: &Principal) {
     let subject = subject.to_string();

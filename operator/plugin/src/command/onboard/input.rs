@@ -42,8 +42,8 @@ pub(crate) struct Onboard {
     /// The program reloads a mounted directory, so a change replaces only its canary, and never a single replica.
     #[arg(long, requires = "adopt", conflicts_with = "reader")]
     pub(super) reload: bool,
-    /// Let the workload read over HTTP instead: grant its ServiceAccount viewer, and give its pods a token, the CA and the
-    /// address.
+    /// Let the workload read over HTTP instead: grant its own ServiceAccount viewer, and give its pods a token, the CA and
+    /// the address.
     #[arg(long, requires = "target", conflicts_with_all = ["config_maps", "allow_credentials"])]
     pub(super) reader: bool,
     /// The application reads only at start-up, so each change replaces its pods. Implied without --reader, unless a restart

@@ -35,6 +35,9 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     // At most one of `reading` and `moving` is set. `moving` has the workload with the ConfigMaps that it gives up, and
     // `switching` is whichever workload there is to connect.
     let reading = workload.filter(|_| input.args.reader);
+    if let Some(workload) = reading {
+        reader::check_account(input, state, workload)?;
+    }
     let moving = match workload {
         Some(workload) if !input.args.reader => {
             find_sources(input, state, workload, &mut plan.notes)?.map(|sources| (workload, sources))

@@ -7,8 +7,11 @@
 use confman_api::principal::Principal;
 use confman_crds::{ConfigNamespace, Connection, IssuerSubjects};
 use confman_translate::cluster_roles::PROJECTOR_ROLE;
+use confman_translate::workload::resource;
+use kube::ResourceExt as _;
 
 use super::canary::Canary;
+use super::config_namespace;
 use super::input::{Input, TokenIssuer};
 use super::observe::State;
 use super::reader_template::{self, AUDIENCE};
@@ -18,6 +21,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
 use crate::objects::json_patch::JsonPatch;
+use crate::output::suggestion::shell_quote;
 
 const DEFAULT_ACCOUNT: &str = "default";
 
@@ -33,6 +37,28 @@ pub(super) fn subject(input: &Input, workload: &Workload) -> Principal {
 fn account(workload: &Workload) -> &str {
     let name = workload.spec()["template"]["spec"]["serviceAccountName"].as_str();
     name.filter(|name| !name.is_empty()).unwrap_or(DEFAULT_ACCOUNT)
+}
+
+/// Fails if the role of `workload` would go to the account that its whole Kubernetes namespace shares. A role that this
+/// account has already is no new grant, so its readers can still be switched.
+pub(super) fn check_account(input: &Input, state: &State, workload: &Workload) -> Result<(), Failure> {
+    let existing = state.config_namespace.as_ref();
+    let is_granted = existing.is_some_and(|it| config_namespace::has_role(it, &subject(input, workload)));
+    if account(workload) != DEFAULT_ACCOUNT || is_granted {
+        return Ok(());
+    }
+
+    let (namespace, name) = (shell_quote(&input.namespace), workload.object.name_any());
+    let kind = resource(workload.kind).kind.to_lowercase();
+    let own = if name == DEFAULT_ACCOUNT { &kind } else { &name };
+    Err(FailureKind::Rejected.with_message(format!(
+        "{workload} runs as the ServiceAccount {DEFAULT_ACCOUNT}, so its role would let every pod in {namespace} that \
+         names no other read {}.\nGive it an account of its own, also in its manifest, and run this again. Its pods \
+         restart without what {DEFAULT_ACCOUNT} has, such as image pull secrets and RoleBindings:\n  \
+         kubectl -n {namespace} create serviceaccount {own}\n  \
+         kubectl -n {namespace} set serviceaccount {kind}/{name} {own}",
+        input.args.path
+    )))
 }
 
 /// Returns the patch that makes `workload` a reader; `None` if it needs none, or the address is not known yet.
@@ -59,13 +85,6 @@ pub(super) fn patch(
         notes.extend(doubt);
         notes.extend(connection.and_then(transport_note));
         notes.extend(gitops_note(workload));
-        notes.extend((account(workload) == DEFAULT_ACCOUNT).then(|| {
-            format!(
-                "{workload} runs as the ServiceAccount {DEFAULT_ACCOUNT}, so every pod in {} that names no other can \
-                 read {}. To avoid that, first give it a serviceAccountName of its own",
-                input.namespace, input.args.path
-            )
-        }));
     }
     // Without the address, the patch is incomplete and is discarded. It is planned all the same, so that the user sees
     // conflicts and notes before the role is requested.

@@ -70,7 +70,7 @@ struct Objects(Vec<Value>);
 impl Objects {
     /// A Deployment that takes its variables from one `ConfigMap`, and mounts another.
     fn new() -> Self {
-        let pod = json!({
+        let pod = json!({"serviceAccountName": "web",
             "containers": [{"name": "app", "envFrom": [{"secretRef": {"name": "db"}}, {"configMapRef": {"name": "env"}}],
                 "env": [{"name": "L", "valueFrom": {"configMapKeyRef": {"name": "env", "key": "LEVEL"}}}]}],
             "volumes": [{"name": "etc", "configMap": {"name": "files"}}]});

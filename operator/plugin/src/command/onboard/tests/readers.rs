@@ -49,8 +49,7 @@ impl Objects {
 #[test]
 fn reader_gets_token_ca_and_address_once() {
     let mut objects = Objects::with_role();
-    let notes = objects.switch_reader();
-    assert!(notes.contains("runs as the ServiceAccount default"), "{notes}");
+    objects.switch_reader();
     let pod = objects.pod().clone();
     let sources = json!([{"serviceAccountToken": {"audience": "confman", "expirationSeconds": 172_800, "path": "token"}},
         {"configMap": {"name": "demo-ca", "items": [{"key": "ca.crt", "path": "ca.crt"}]}}]);
@@ -71,7 +70,7 @@ fn reader_gets_token_ca_and_address_once() {
 fn reader_is_switched_only_with_its_role_and_the_ca() {
     let mut objects = Objects::with_role();
     objects.0.retain(|it| it["kind"] != "ConfmanCluster");
-    objects.pod()["serviceAccountName"] = json!("web");
+    objects.pod()["serviceAccountName"] = json!("other");
     let plan = objects.plan(READER);
     assert!(!plan.is_switch_due() && targets(&plan.setup) == ["confignamespace/shop"]);
     let printed = print::to_yaml(&input(READER), &objects.state(), &plan).expect("YAML");
@@ -81,7 +80,7 @@ fn reader_is_switched_only_with_its_role_and_the_ca() {
     );
     objects.write(plan.setup);
     let object = objects.get("ConfigNamespace", "shop");
-    let viewers = json!(["serviceaccount:shop/default", "serviceaccount:shop/web"]);
+    let viewers = json!(["serviceaccount:shop/web", "serviceaccount:shop/other"]);
     assert_eq!(object["spec"]["roles"]["viewer"], viewers);
 
     object["status"]["governanceStamp"] = json!("older");
@@ -94,10 +93,30 @@ fn reader_is_switched_only_with_its_role_and_the_ca() {
     assert!(matches!(objects.reader_step(), Step::Wait(why) if why.contains("confman-projector")));
     objects.offer_tls();
     let notes = objects.switch_reader();
-    assert!(
-        notes.contains("cannot read ConfmanCluster") && !notes.contains("runs as"),
-        "{notes}"
-    );
+    assert!(notes.contains("cannot read ConfmanCluster"), "{notes}");
+}
+
+#[test]
+fn default_account_gets_no_role() {
+    let commands = "\n  kubectl -n shop create serviceaccount web\n  \
+                    kubectl -n shop set serviceaccount deployment/web web";
+    for account in [Value::Null, json!(""), json!("default")] {
+        for mut objects in [Objects::new(), Objects::with_role()] {
+            objects.pod()["serviceAccountName"] = account.clone();
+            objects.assert_refused(&input(READER), commands);
+        }
+    }
+}
+
+#[test]
+fn default_account_keeps_the_role_that_it_has() {
+    let mut objects = Objects::with_role();
+    let viewers = json!(["serviceaccount:shop/default"]);
+    objects.pod()["serviceAccountName"] = Value::Null;
+    objects.spec()["roles"]["viewer"] = viewers.clone();
+    assert_eq!(objects.plan(READER).setup, []);
+    objects.switch_reader();
+    assert_eq!(objects.spec()["roles"]["viewer"], viewers);
 }
 
 #[test]
@@ -119,7 +138,7 @@ fn second_run_moves_a_reader_to_tls() {
 #[test]
 fn only_chosen_containers_get_the_token() {
     let mut objects = Objects::with_role();
-    *objects.pod() = json!({"containers": [{"name": "proxy"}, {"name": "app"}]});
+    *objects.pod() = json!({"serviceAccountName": "web", "containers": [{"name": "proxy"}, {"name": "app"}]});
     objects.assert_refused(&input(&format!("{READER} --container ap")), "has no container ap");
     let line = format!("{READER} --container app");
     assert!(
