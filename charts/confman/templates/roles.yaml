@@ -15,7 +15,7 @@ rules:
   {{- include "confman.eventRules" . | nindent 2 }}
   {{- include "confman.loginRules" . | nindent 2 }}
 ---
-# confman-view without logging in, so that the built-in view stays read-only.
+# The built-in view reads no Secrets, so it gets none of the kinds that hold values. Nor may it log in, which is a write.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -25,10 +25,11 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [confman.io]
-    resources: [confmanclusters, confignamespaces, configsets, publishrequests]
+    resources: [confmanclusters, confignamespaces]
     verbs: [get, list, watch]
 ---
-# The built-in edit and admin may log in, so that a namespace's admins hold every right of confman-view and can bind it.
+# The built-in edit and admin include view, and read Secrets anyway. They get the rest of confman-view, so that a namespace's admins
+# can bind it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -37,6 +38,9 @@ metadata:
     {{- include "confman.labels" . | nindent 4 }}
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
+  - apiGroups: [confman.io]
+    resources: [configsets, publishrequests]
+    verbs: [get, list, watch]
   {{- include "confman.loginRules" . | nindent 2 }}
 ---
 # Asks for changes, and withdraws or deletes its own. Whoever acts on a change may look at where it goes.

@@ -9,6 +9,7 @@ mod bench_approval;
 mod bench_cost;
 mod bench_fanout;
 mod bench_history;
+mod built_in_roles;
 mod clusters;
 mod config_sets;
 mod deletion;
