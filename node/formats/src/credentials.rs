@@ -158,6 +158,14 @@ impl Finding {
         }
     }
 
+    /// Names the place inside a value that is not part of a file: its path and, after the first, its line.
+    pub(crate) fn place(&self) -> String {
+        match self.line_of_value.unwrap_or(self.line) {
+            0 | 1 => self.path.clone(),
+            line => format!("{}, line {line}", self.path),
+        }
+    }
+
     pub(crate) fn locate(&self, mut message: Message) -> Message {
         if let Some(line) = self.line_of_value {
             message.text = format!("{} (line {line} of the value)", message.text);

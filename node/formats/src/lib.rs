@@ -43,4 +43,4 @@ pub use message::{Fix, Message, Severity};
 pub use parse::SourceFile;
 pub use syntax::wrappers::find_wrapper;
 pub use syntax::{ParseError, SyntaxError, check_file, check_syntax};
-pub use value::{JsonError, find_respelled_numbers, parse_json_value};
+pub use value::{JsonError, find_respelled_numbers, locate_credential, parse_json_value};
