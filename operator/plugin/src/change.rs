@@ -1,5 +1,6 @@
 //! Builds the change that a request proposes, from the arguments of a command and the current values of a namespace.
 
+pub(crate) mod credentials;
 pub(crate) mod draft;
 pub(crate) mod editor;
 mod infer;

@@ -146,6 +146,10 @@ impl Files {
         Ok((files, skipped))
     }
 
+    pub(crate) fn credentials(&self) -> Option<CredentialPolicy> {
+        self.credentials
+    }
+
     pub(crate) fn config_map(&self) -> Option<&str> {
         self.from_configmap.as_deref()
     }

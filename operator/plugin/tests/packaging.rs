@@ -89,6 +89,25 @@ fn render_works_without_cluster() {
 }
 
 #[test]
+fn render_stops_at_a_password_unless_it_is_allowed() {
+    for (arguments, code, has_password) in [
+        ("hunter2", 2, false),
+        ("hunter2 --credentials allow", 0, true),
+        ("vault://shop/db#password --secret-ref", 0, false),
+        ("changeme", 0, false),
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-confman"));
+        command.args(["render", "shop/db-password"]).args(arguments.split(' '));
+        let output = command.env("KUBECONFIG", "/nowhere").output().expect("it can be run");
+        let screen = [output.stdout, output.stderr].concat();
+        let screen = String::from_utf8_lossy(&screen);
+        assert_eq!(output.status.code(), Some(code), "{screen}");
+        assert_eq!(screen.contains("hunter2"), has_password, "{screen}");
+        assert_eq!(screen.contains("--credentials allow"), code != 0, "{screen}");
+    }
+}
+
+#[test]
 fn mounted_config_map_renders_with_block_scalars() {
     let volume = tempfile::tempdir().expect("a temporary folder");
     let (path, link) = (|name: &str| volume.path().join(name), std::os::unix::fs::symlink);

@@ -23,6 +23,8 @@ async fn amended_request_keeps_conversation_and_change_published_meanwhile() {
     assert_shows(&run(&format!("comment {first} 'Why 99?' --context bob")), 0, &[]);
     approve(&submit(r#"{"min":2,"max":10}"#));
 
+    let password = run(&format!("amend {first} --set password=hunter2"));
+    assert_shows(&password, 2, &["password: this looks like a credential"]);
     let conflict = run(&format!(r#"amend {first} --set 'pool={{"min":3,"max":99}}'"#));
     assert_shows(&conflict, 3, &["pool was changed by", "/min", "--overwrite"]);
     let edited = terminal.capture(&format!(

@@ -32,6 +32,11 @@ const CASES: &[(&str, i32, i32, &str)] = &[
     ("import /shop/http-only --from-file same.yaml", 3, 0, "+80"),
     ("submit /shop/objects-only/typo --delete", 3, 3, ""),
     ("submit /shop/web/pin 1234", 3, 0, ""),
+    ("submit /shop/web/token hunter2", 2, 2, "--credentials allow"),
+    ("submit /shop/web/token hunter2 --draft", 2, 2, "--credentials allow"),
+    ("submit /shop/web/token hunter2 --credentials allow", 0, 0, "hunter2"),
+    ("submit /shop/web/password hunter2", 2, 0, ""),
+    ("submit /shop/web/password hunter3 --draft", 0, 0, ""),
     ("submit /shop/web/port 81 --auto-undo", 3, 3, "autoUndo"),
     ("submit /shop/web/port 81 --wait=delivered", 2, 2, "--wait"),
 ];
@@ -51,7 +56,8 @@ async fn prepare(cluster: &Cluster, terminal: &Terminal) {
     send(terminal, "PUT", "config/shop/region", r#""eu""#);
     send(terminal, "PATCH", "config/shop/region:meta", r#"{"final": true}"#);
 
-    let schema = json!({"properties": {"rate-limit": {"maximum": 100}, "pin": {"x-confman-sensitive": true}}});
+    let schema = json!({"properties": {"rate-limit": {"maximum": 100}, "pin": {"x-confman-sensitive": true},
+        "password": {"x-confman-encrypted": true}}});
     let web = json!({"schema": {"inline": schema.to_string()}, "workflow": {"warnings": "deny"}});
     let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
     for (name, mut spec) in [
@@ -102,6 +108,28 @@ fn assert_new_sensitive_key_stays_hidden(terminal: &Terminal, direct: &str) {
     }
 }
 
+/// The caller checks that no request was opened.
+fn assert_typed_password_is_not_stored(terminal: &Terminal, direct: &str) {
+    assert_shows(&terminal.capture("echo 'token: hunter2' >token.yaml"), 0, &[]);
+    for plugin in ["kubectl confman", direct] {
+        for arguments in [
+            "submit /shop/web/token hunter2",
+            "submit /shop/web/token hunter2 --draft",
+            "submit /shop/web/app --file token.yaml",
+            "edit /shop/web",
+        ] {
+            let output = terminal.capture(&format!("TMPDIR=. EDITOR='cp token.yaml' {plugin} {arguments}"));
+            assert_shows(&output, 2, &["looks like a credential", "--credentials allow"]);
+            assert!(!output.0.contains("hunter2"), "{arguments}: {output:?}");
+        }
+    }
+    let draft = terminal.capture(&format!(
+        "curl -sS --noproxy '*' -o /dev/null -w '%{{http_code}}' -H 'X-API-Key: {OPS_API_KEY}' \
+         $CONFMAN_URL/api/v1/drafts/shop/web/token"
+    ));
+    assert_eq!(draft.0, "404");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn dry_run_exits_as_the_real_command() {
     let defaults = json!({"workflow": {"requireApproval": false, "channels": ["kubernetes", "http"]}});
@@ -112,6 +140,7 @@ async fn dry_run_exits_as_the_real_command() {
 
     let direct = format!("KUBECONFIG=/nowhere CONFMAN_API_KEY={OPS_API_KEY} kubectl-confman");
     assert_new_sensitive_key_stays_hidden(&terminal, &direct);
+    assert_typed_password_is_not_stored(&terminal, &direct);
     // Cleo may create objects, but has no role.
     let without_role = "kubectl confman submit web/port 82 --context cleo";
     let mut commands = vec![(without_role.to_owned(), 3, "no role")];

@@ -29,7 +29,7 @@ async fn key_is_rotated_and_retired_without_losing_values() {
         })
         .await;
     };
-    assert_shows(&run("submit payments/token hunter2"), 0, &[]);
+    assert_shows(&run("submit payments/token hunter2 --credentials allow"), 0, &[]);
     assert_shows(&confirm("approve --context bob"), 0, &["published"]);
     let schema = json!({"properties": {"token": {"x-confman-encrypted": true}}}).to_string();
     let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;

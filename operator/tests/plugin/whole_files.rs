@@ -93,6 +93,8 @@ async fn week_of_work_on_nginx_conf() {
         3,
         &["still has conflict markers", "Your edit is kept"],
     );
+    let with_password = run(terminal, "echo password=hunter2 >$1", &resolve);
+    assert_shows(&with_password, 2, &["--credentials allow", "Your edit is kept"]);
     publish(terminal, "sed -i '1,3d;5d' $1", &resolve, &["-worker_processes 8;"]);
     assert_live(terminal, &tuned);
 

@@ -57,7 +57,7 @@ impl InputParser<'_> {
         }
     }
 
-    pub(crate) fn warn(&mut self, line: Option<usize>, text: &str) {
+    fn warn(&mut self, line: Option<usize>, text: &str) {
         let location = match (self.file, line) {
             (Some(file), Some(line)) => format!("{file}:{line}: "),
             (Some(file), None) => format!("{file}: "),

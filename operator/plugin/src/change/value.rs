@@ -5,14 +5,13 @@ use std::path::PathBuf;
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::publish_request::spec_digest;
-use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::{PublishRequest, PublishRequestSpec};
 use confman_formats::export::to_json;
-use confman_formats::find_credential;
 use confman_translate as translate;
 use serde_json::{Value, json};
 
+use crate::change::credentials::CredentialsFlag;
 use crate::change::infer::{InputParser, ValueTypeFlags};
 use crate::change::publishing::PublishingFlags;
 use crate::client::connection::{Connection, Options};
@@ -62,27 +61,29 @@ pub(crate) struct RequestArgs {
 
 impl ChangeArgs {
     /// Builds the `PublishRequest` that gives the key at `path` this value. Contacts Kubernetes only if `path` is not
-    /// `NAMESPACE/KEY`, as with an absolute path.
+    /// `NAMESPACE/KEY`, as with an absolute path. Fails if the object would show a credential.
     pub(crate) async fn build_request(
         &self,
         options: &Options,
         path: &str,
         value: Option<&ConfigValue>,
+        credentials: CredentialsFlag,
     ) -> Result<PublishRequest, Failure> {
         let by_object = path.split_once('/').filter(|(object, _)| !object.is_empty());
         let (object, key) = match by_object {
             Some((object, key)) => (object.to_owned(), key.to_owned()),
             None => object_name_and_key(&ConfigLocation::find(&Connection::open(options)?, path).await?)?,
         };
+        credentials.find([(key.as_str(), value)]).refuse()?;
+
         let mut spec = operation_spec(value);
         spec["namespaceRef"] = json!({"name": object});
         spec["key"] = json!(key);
         self.request.build_request(spec)
     }
 
-    /// Reads the new value, or `None` for a deletion, and prints warnings about it. If `is_inline`, the value will
-    /// appear in the request, so an apparent credential also gets a warning.
-    pub(crate) fn read_value(&self, path: &str, is_inline: bool) -> Result<Option<ConfigValue>, Failure> {
+    /// Reads the new value, or `None` for a deletion, and prints warnings about it.
+    pub(crate) fn read_value(&self) -> Result<Option<ConfigValue>, Failure> {
         let bytes = match (&self.value, &self.file) {
             _ if self.delete => return Ok(None),
             (Some(value), _) => value.clone().into_bytes(),
@@ -96,13 +97,6 @@ impl ChangeArgs {
             warnings: Vec::new(),
         };
         let value = inference.infer(&bytes)?;
-        let path = to_shown(path);
-        let name = path.rsplit('/').next().unwrap_or_default();
-        let text = std::str::from_utf8(&bytes).ok().filter(|_| is_inline);
-        if let Some(line) = text.and_then(|text| find_credential(name, text)) {
-            let advice = "--secret-ref, or --draft with a sensitive key, keeps it out of the request";
-            inference.warn(Some(line), &format!("the value looks like a credential; {advice}"));
-        }
         for warning in inference.warnings {
             print_notice(&sanitize(&warning));
         }

@@ -190,6 +190,25 @@ mod tests {
     }
 
     #[test]
+    fn every_command_that_takes_a_typed_value_can_allow_credentials() {
+        for (line, is_valid) in [
+            ("submit a/b 1 --credentials allow", true),
+            ("submit a/b 1 --credentials skip", false),
+            ("render a/b 1 --credentials allow", true),
+            ("render a --from-file f --credentials skip --name set", true),
+            ("render a/b 1 --flatten .", false),
+            ("edit a --credentials allow", true),
+            ("amend r --set b=1 --credentials allow", true),
+            ("revert r --resolve --credentials allow", true),
+            ("revert r --credentials allow", false),
+            ("promote a b --request r --resolve --credentials allow", true),
+        ] {
+            let parsed = Args::try_parse_from(format!("kubectl-confman {line}").split(' '));
+            assert_eq!(parsed.is_ok(), is_valid, "{line}");
+        }
+    }
+
+    #[test]
     fn erase_takes_one_target_and_encryption_keys_an_optional_action() {
         for (line, is_valid) in [
             ("erase a/b --version 2,3 --within / --dry-run", true),

@@ -19,6 +19,7 @@ use super::edit::{is_blank, number_warnings, parse_changes};
 use super::ui::kubernetes::build_object;
 use crate::backend::lookup::connect_to_request;
 use crate::backend::{Backend, Target, http_api, kubernetes};
+use crate::change::credentials::CredentialsFlag;
 use crate::change::editor::Editor;
 use crate::change::merge;
 use crate::change::publishing::PublishingFlags;
@@ -57,6 +58,8 @@ pub(crate) struct Amend {
     #[arg(short, long)]
     reason: Option<String>,
     #[command(flatten)]
+    credentials: CredentialsFlag,
+    #[command(flatten)]
     publishing: PublishingFlags,
     #[command(flatten)]
     wait: WaitArgs,
@@ -73,6 +76,7 @@ impl Amend {
             no_edit: true,
             overwrite: false,
             reason: None,
+            credentials: CredentialsFlag::default(),
             publishing: PublishingFlags::default(),
             wait: WaitArgs {
                 wait: None,
@@ -99,6 +103,8 @@ struct Change {
     operation: Operation,
     /// The version that a rollback returns to.
     to_version: Option<u64>,
+    /// Whether the user gave or edited the value in this run. Any other is in the earlier revision already.
+    is_typed: bool,
 }
 
 impl Change {
@@ -108,6 +114,7 @@ impl Change {
             value: Some(value),
             operation: Operation::Put,
             to_version: None,
+            is_typed: true,
         }
     }
 }
@@ -153,6 +160,10 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
             apply_document(&text, &live, &mut changes)?;
         }
 
+        let typed = changes.iter().filter(|(_, change)| change.is_typed);
+        let values = typed.map(|(key, change)| (key.as_str(), change.value.as_ref()));
+        let credentials = args.credentials.find(values);
+
         let body = ChangeSetBody {
             changes: Some(to_bodies(&live, changes).await?),
             reason: args.reason.clone().or_else(|| request.reason.clone()),
@@ -163,9 +174,11 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
 
         let failed = |error| nodes.to_failure(&format!("amend {}", args.name), &error);
         let Some(connection) = backend.kubernetes() else {
+            credentials.refuse_unless_secret(&nodes, &body).await?;
             let opened = nodes.client.open_change_set(&body).await.map_err(failed)?;
             return http_api::report_submission(options, &nodes, opened, args.wait).await;
         };
+        credentials.refuse()?;
         // The dry run tells `build_object` which keys are secrets, whose values must not be stored in an object.
         let plan = nodes.client.plan_change_set(&body).await.map_err(failed)?;
         let object = build_object(live.require_object_name()?, &body, &plan);
@@ -195,6 +208,7 @@ fn requested_changes(request: &PublishRequestView, live: &EffectiveView, args: &
                 value,
                 operation,
                 to_version,
+                is_typed: false,
             },
         );
     }

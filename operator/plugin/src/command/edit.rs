@@ -15,6 +15,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use super::submit::ChangeSetArgs;
 use crate::backend::{Backend, Target};
 use crate::candidates;
+use crate::change::credentials::CredentialsFlag;
 use crate::change::editor::Editor;
 use crate::change::merge;
 use crate::change::proposal::Proposal;
@@ -37,6 +38,8 @@ pub(crate) struct Edit {
     #[arg(long, value_name = "FOLDER")]
     delete_folder: Option<String>,
     #[command(flatten)]
+    credentials: CredentialsFlag,
+    #[command(flatten)]
     change_set: ChangeSetArgs,
 }
 
@@ -50,7 +53,7 @@ pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
     };
     let mut editor = Editor::default();
     let result = match location {
-        Some(location) => Box::pin(key::edit(options, &backend, &location, &args.change_set, &mut editor)).await,
+        Some(location) => Box::pin(key::edit(options, &backend, &location, args, &mut editor)).await,
         None => Box::pin(edit_namespace(options, &backend, args, &mut editor)).await,
     };
     editor.finish(result)
@@ -105,16 +108,29 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
         }
     }
 
-    Box::pin(print_diff(options, &args.change_set, &live, &changes)).await?;
-    let request_args = args.change_set.to_request_args(None);
-    backend
-        .submit(
-            options,
-            &Proposal::Values(&live, &changes),
-            &request_args,
-            args.change_set.wait,
-        )
-        .await
+    Box::pin(submit(options, backend, args, &live, &changes)).await
+}
+
+/// Checks the edited values for credentials, shows them, and submits them.
+async fn submit(
+    options: &Options,
+    backend: &Backend,
+    args: &Edit,
+    live: &EffectiveView,
+    changes: &BTreeMap<ConfigKey, Option<ConfigValue>>,
+) -> Result<(), Failure> {
+    let (proposal, request_args) = (Proposal::Values(live, changes), args.change_set.to_request_args(None));
+    let values = changes.iter().map(|(key, value)| (key.as_str(), value.as_ref()));
+    let found = args.credentials.find(values);
+    if backend.kubernetes().is_some() {
+        found.refuse()?;
+    } else {
+        let body = proposal.to_body(&request_args)?;
+        found.refuse_unless_secret(&live.nodes, &body).await?;
+    }
+
+    Box::pin(print_diff(options, &args.change_set, live, changes)).await?;
+    Box::pin(backend.submit(options, &proposal, &request_args, args.change_set.wait)).await
 }
 
 /// Shows what is about to be submitted, after any merge.

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use self::selection::{Selection, Sides};
 use super::submit::ChangeSetArgs;
+use crate::change::credentials::CredentialsFlag;
 use crate::change::editor::Editor;
 use crate::change::proposal::Proposal;
 use crate::change::sensitive::SensitiveKeys;
@@ -28,6 +29,7 @@ const MAX_ORIGINAL_REASON_CHARS: usize = 300;
 
 /// Arguments of `promote`.
 #[derive(Clone, Debug, clap::Args)]
+#[command(mut_arg("credentials", |flag| flag.requires("resolve")))]
 pub(crate) struct Promote {
     /// The namespace to copy from.
     from: String,
@@ -44,6 +46,8 @@ pub(crate) struct Promote {
     /// If a file conflicts, open it in your editor with conflict markers.
     #[arg(long, requires = "request")]
     resolve: bool,
+    #[command(flatten)]
+    credentials: CredentialsFlag,
     /// Show the diff, and submit nothing. Exits as the submission would.
     #[arg(long)]
     dry_run: bool,
@@ -71,6 +75,7 @@ async fn promote(options: &Options, args: &Promote, editor: &mut Editor) -> Resu
                 name,
                 &args.keys,
                 args.resolve.then_some(editor),
+                args.credentials,
             ))
             .await?
         }

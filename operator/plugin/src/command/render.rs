@@ -1,6 +1,7 @@
 //! `render`: prints a manifest to commit to Git. A `PublishRequest` is named after its content, so a different value
 //! yields a different object and reviewed objects never change.
 
+use clap::ArgGroup;
 use confman_api::setting_name::to_shown;
 use confman_api::value::ValueType;
 use confman_crds::{ConfigSet, ConfigSetSpec};
@@ -11,6 +12,7 @@ use serde_json::json;
 
 use super::key_path::{self, Purpose};
 use crate::backend::Backend;
+use crate::change::credentials::CredentialsFlag;
 use crate::change::publishing;
 use crate::change::value::{ChangeArgs, is_preserved_by_kubectl};
 use crate::client::connection::{Connection, Options};
@@ -26,7 +28,7 @@ const SOURCE_ARGS: [&str; 2] = ["from_file", "from_configmap"];
 #[command(
     mut_arg("key", |key| key.value_name("KEY|NAMESPACE").help("The key; with --from-file, the ConfigNamespace")),
     mut_arg("value", |value| value.required_unless_present_any(SOURCE_ARGS)),
-    mut_group("Files", |files| files.conflicts_with_all(["value", "file", "delete", "said", "expected_version"])),
+    mut_group("Files", |files| file_only_args(&files)),
 )]
 pub(crate) struct Render {
     #[command(flatten)]
@@ -38,6 +40,18 @@ pub(crate) struct Render {
     name: Option<String>,
 }
 
+/// Returns the group `files` without `--credentials`, which also applies to a single value.
+fn file_only_args(files: &ArgGroup) -> ArgGroup {
+    let members = files.get_args().filter(|id| id.as_str() != "credentials").cloned();
+    ArgGroup::new("Files").multiple(true).args(members).conflicts_with_all([
+        "value",
+        "file",
+        "delete",
+        "said",
+        "expected_version",
+    ])
+}
+
 /// Prints a `ConfigSet` for imported files, or else a `PublishRequest`. Contacts Kubernetes only to resolve an absolute
 /// path or read a `ConfigMap`.
 pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure> {
@@ -45,12 +59,16 @@ pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure>
         return print_manifest(options, &build_config_set(options, args).await?);
     }
     let text = args.change.key.as_str();
-    let value = args.change.read_value(text, true)?;
+    let (change, value) = (&args.change, args.change.read_value()?);
+    let credentials = CredentialsFlag {
+        credentials: args.files.credentials(),
+    };
     let mut request = if text.starts_with('/') {
-        let build = async |_: &Backend, path: &str| args.change.build_request(options, path, value.as_ref()).await;
+        let build =
+            async |_: &Backend, path: &str| change.build_request(options, path, value.as_ref(), credentials).await;
         Box::pin(key_path::run(options, text, Purpose::Render, build)).await?
     } else {
-        args.change.build_request(options, text, value.as_ref()).await?
+        change.build_request(options, text, value.as_ref(), credentials).await?
     };
     // Only a key that was not looked up still has its slashes.
     if request.spec.key.contains('/') {

@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use super::submit::ChangeSetArgs;
 use crate::backend::lookup::FoundRequest;
 use crate::backend::{Backend, Target, parse_namespace};
+use crate::change::credentials::CredentialsFlag;
 use crate::change::editor::Editor;
 use crate::change::proposal::Proposal;
 use crate::change::publishing::parse_past_time;
@@ -28,6 +29,7 @@ use crate::request::waiting::LOOKUP_TIMEOUT;
 
 /// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]
+#[command(mut_arg("credentials", |flag| flag.requires("resolve")))]
 pub(crate) struct Revert {
     /// Name or ID of the published request.
     request: String,
@@ -37,6 +39,8 @@ pub(crate) struct Revert {
     /// If later edits of a file conflict, open it in your editor with conflict markers.
     #[arg(long)]
     resolve: bool,
+    #[command(flatten)]
+    credentials: CredentialsFlag,
     /// Show the diff and what would be left, and submit nothing. Exits as the submission would.
     #[arg(long)]
     dry_run: bool,
@@ -103,7 +107,7 @@ async fn submit_revert(
     let mut body = body_with_options(location.namespace.clone(), &request_args);
     body.reverts = Some(id.clone());
     if args.resolve {
-        body.resolved = Box::pin(conflicts::resolve(nodes, &body, editor)).await?;
+        body.resolved = Box::pin(conflicts::resolve(nodes, &body, editor, args.credentials)).await?;
     }
     let plan = Box::pin(plan_changes(nodes, location, &body, &action)).await?;
     let proposal = Proposal::Planned(location, &plan);

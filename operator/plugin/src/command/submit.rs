@@ -9,12 +9,14 @@ use serde_json::Value;
 
 use super::key_path::{self, KeyFlag, Purpose};
 use crate::backend::{Backend, http_api, kubernetes};
+use crate::change::credentials::CredentialsFlag;
 use crate::change::draft;
 use crate::change::proposal::Proposal;
 use crate::change::publishing::PublishingFlags;
 use crate::change::value::{ChangeArgs, RequestArgs, object_name_and_key};
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::output::{print_notice, warnings};
 use crate::request::difference::RequestDiff;
@@ -34,6 +36,8 @@ pub(crate) struct Submit {
     /// Show the diff, and submit nothing. Exits as the submission would.
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    credentials: CredentialsFlag,
     #[command(flatten)]
     wait: WaitArgs,
 }
@@ -67,7 +71,7 @@ impl ChangeSetArgs {
 
 pub(crate) async fn run(options: &Options, args: &Submit) -> Result<(), Failure> {
     let text = args.key_flag.to_path(&args.change.key);
-    let value = args.change.read_value(&text, !args.draft)?;
+    let value = args.change.read_value()?;
     let purpose = if args.change.delete {
         Purpose::Delete
     } else {
@@ -100,6 +104,7 @@ async fn submit_at(
         http_api::check_co_authors(&args.change.request)?;
     }
     let nodes = backend.nodes(Some(&location)).await?;
+    Box::pin(check_credentials(backend, &nodes, &location, value, args)).await?;
     let proposal = match value.filter(|_| args.draft) {
         // The API server gets a placeholder, because a secret could be guessed from its unkeyed digest.
         Some(value) if args.dry_run => Proposal::Draft(&location, value, Digest::of(b"")),
@@ -115,6 +120,28 @@ async fn submit_at(
     backend
         .submit(options, &proposal, &args.change.request, args.wait)
         .await
+}
+
+/// Fails if `value` looks like a credential, unless its key is secret and no object will have it.
+async fn check_credentials(
+    backend: &Backend,
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+    value: Option<&ConfigValue>,
+    args: &Submit,
+) -> Result<(), Failure> {
+    let found = args.credentials.find([(location.require_key()?.as_str(), value)]);
+    if backend.kubernetes().is_some() && !args.draft {
+        return found.refuse();
+    }
+    // The co-authors and the expected version are left to the submission, whose rules for them depend on the backend.
+    let request_args = RequestArgs {
+        expected_version: None,
+        on_behalf_of: Vec::new(),
+        ..args.change.request.clone()
+    };
+    let body = Proposal::Value(location, value).to_body(&request_args)?;
+    found.refuse_unless_secret(nodes, &body).await
 }
 
 /// Resolves the key. [`submit_without_nodes`] leaves it to admission to reject an unknown `ConfigNamespace`, so its dry run
@@ -137,7 +164,8 @@ async fn submit_without_nodes(
     value: Option<&ConfigValue>,
     args: &Submit,
 ) -> Result<(), Failure> {
-    let request = args.change.build_request(&connection.options, path, value).await?;
+    let (change, options) = (&args.change, &connection.options);
+    let request = change.build_request(options, path, value, args.credentials).await?;
     connection.check_version_for(&request.spec.namespace_ref.name).await?;
     kubernetes::submit(connection, request, args.wait).await
 }

@@ -8,16 +8,15 @@ use confman_api::merge::has_conflict_markers;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::export::to_json;
 
+use super::Edit;
 use crate::backend::{Backend, Target};
 use crate::change::editor::Editor;
 use crate::change::merge::{self, Conflict};
-use crate::change::proposal::Proposal;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::parse_value;
 use crate::command::key_path::{self, Purpose};
-use crate::command::submit::ChangeSetArgs;
 use crate::failure::{Failure, FailureKind};
 use crate::output::{can_prompt, confirm, print_notice, warnings};
 use crate::request::named;
@@ -58,7 +57,7 @@ pub(super) async fn edit(
     options: &Options,
     backend: &Backend,
     location: &ConfigLocation,
-    args: &ChangeSetArgs,
+    args: &Edit,
     editor: &mut Editor,
 ) -> Result<(), Failure> {
     let key = location.require_key()?;
@@ -66,7 +65,7 @@ pub(super) async fn edit(
         .object
         .as_ref()
         .map_or(location.namespace.as_str(), |(name, _)| name.as_str());
-    let mut base = Box::pin(backend.read_to_change(namespace, args.wait)).await?;
+    let mut base = Box::pin(backend.read_to_change(namespace, args.change_set.wait)).await?;
     let original = Box::pin(starting_value(&base, location)).await?;
     let mut value = edit_value(editor, key, &original)?;
     if value.is_none() {
@@ -79,16 +78,14 @@ pub(super) async fn edit(
     }
     // The key can change again while the user resolves a conflict, so this repeats until a merge is clean.
     loop {
-        let live = Box::pin(backend.read_to_change(namespace, args.wait)).await?;
+        let live = Box::pin(backend.read_to_change(namespace, args.change_set.wait)).await?;
         let conflict = Box::pin(merge_with_live(&base, &live, key, &mut value)).await?;
         base = live;
         let Some(conflict) = conflict else { break };
         value = Some(resolve(editor, key, &conflict)?);
     }
     let changes = BTreeMap::from([(key.clone(), value)]);
-    Box::pin(super::print_diff(options, args, &base, &changes)).await?;
-    let proposal = Proposal::Values(&base, &changes);
-    Box::pin(backend.submit(options, &proposal, &args.to_request_args(None), args.wait)).await
+    Box::pin(super::submit(options, backend, args, &base, &changes)).await
 }
 
 /// Returns the value to open, and prints what the user should know about it.

@@ -8,6 +8,7 @@ use confman_api::promotion::{PromotionConflictView, PromotionPlanBody, Promotion
 use confman_api::value::ConfigValue;
 
 use super::selection::{Selection, Sides, caveat};
+use crate::change::credentials::CredentialsFlag;
 use crate::change::editor::Editor;
 use crate::change::view::EffectiveView;
 use crate::client::nodes::parse_value;
@@ -23,6 +24,7 @@ pub(super) async fn select(
     name: &str,
     keys: &[ConfigKey],
     editor: Option<&mut Editor>,
+    credentials: CredentialsFlag,
 ) -> Result<Selection, Failure> {
     let Sides {
         from_context,
@@ -86,7 +88,7 @@ pub(super) async fn select(
     let mut resolved = Vec::new();
     if let Some(editor) = editor {
         for file in plan.conflicts.into_iter().filter_map(|conflict| conflict.file) {
-            let value = ConfigValue::from_text(&conflicts::edit(&file, editor)?);
+            let value = ConfigValue::from_text(&conflicts::edit(&file, editor, credentials)?);
             let value =
                 value.map_err(|error| FailureKind::Usage.with_message(format!("{}: {error}", file.key.shown())))?;
             changes.insert(file.key.clone(), Some(value));

@@ -3,7 +3,9 @@
 use confman_api::change_set::ChangeSetBody;
 use confman_api::client::ClientError;
 use confman_api::merge::{CONFLICT_END, CONFLICT_START, ConflictedFile, has_conflict_markers};
+use confman_api::value::ConfigValue;
 
+use crate::change::credentials::CredentialsFlag;
 use crate::change::editor::Editor;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
@@ -39,7 +41,11 @@ pub(in crate::command) fn numbered(file: &ConflictedFile) -> String {
 }
 
 /// Opens `file` in the editor, and returns what was saved.
-pub(in crate::command) fn edit(file: &ConflictedFile, editor: &mut Editor) -> Result<String, Failure> {
+pub(in crate::command) fn edit(
+    file: &ConflictedFile,
+    editor: &mut Editor,
+    credentials: CredentialsFlag,
+) -> Result<String, Failure> {
     let text = editor.edit_text(file.key.as_str(), &file.text)?;
     if text.trim().is_empty() {
         return Err(FailureKind::Usage.with_message("the file is empty, so nothing was submitted"));
@@ -48,6 +54,8 @@ pub(in crate::command) fn edit(file: &ConflictedFile, editor: &mut Editor) -> Re
         let key = file.key.shown();
         return Err(FailureKind::Rejected.with_message(format!("{key} still has conflict markers; remove them")));
     }
+    let value = ConfigValue::from_text(&text).ok();
+    credentials.find([(file.key.as_str(), value.as_ref())]).refuse()?;
     Ok(text)
 }
 
@@ -56,6 +64,7 @@ pub(super) async fn resolve(
     nodes: &NodeConnection,
     body: &ChangeSetBody,
     editor: &mut Editor,
+    credentials: CredentialsFlag,
 ) -> Result<Vec<ConflictedFile>, Failure> {
     let Err(error) = nodes.client.plan_change_set(body).await else {
         return Ok(Vec::new());
@@ -63,7 +72,7 @@ pub(super) async fn resolve(
     print(&error);
     let mut files = files_of(&error).to_vec();
     for file in &mut files {
-        file.text = edit(file, editor)?;
+        file.text = edit(file, editor, credentials)?;
     }
     Ok(files)
 }
