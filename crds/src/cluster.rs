@@ -170,8 +170,7 @@ pub struct ConfmanClusterSpec {
     #[garde(dive)]
     pub auth: Option<Auth>,
     /// TLS on the client ports; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
-    /// Setting it closes plain HTTP, unless `keepPlainHttp` is true. Default: plain HTTP on port 8080, and TLS with a
-    /// `managed` certificate on port 8443.
+    /// Default: TLS with a `managed` certificate on ports 8080 and 8443.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub tls: Option<Tls>,
@@ -208,11 +207,6 @@ impl ConfmanClusterSpec {
     pub fn all_root_admins(&self) -> Vec<String> {
         let owner = self.owner.iter().filter(|owner| !self.root_admins.contains(owner));
         self.root_admins.iter().chain(owner).cloned().collect()
-    }
-
-    /// Whether port 8080 serves plain HTTP rather than TLS.
-    pub fn serves_plain_http(&self) -> bool {
-        self.tls.as_ref().is_none_or(|tls| tls.keep_plain_http)
     }
 }
 
@@ -372,9 +366,13 @@ pub struct ConfmanClusterStatus {
     /// Number of ready pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready_replicas: Option<i32>,
-    /// URL of the HTTP API for clients inside Kubernetes.
+    /// URL of the HTTP API on port 8080, for clients inside Kubernetes. Its scheme shows whether plain HTTP is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
+    /// Whether plain HTTP stays open while `spec.tls.keepPlainHttp` is omitted. True only for a cluster that had no
+    /// `spec.tls` under a release before 0.10, until the port is closed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plain_http_by_default: Option<bool>,
     /// URL of the HTTP API on port 8443, which always uses TLS. Set once every node serves that port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_endpoint: Option<String>,
@@ -408,6 +406,13 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,
+}
+
+impl ConfmanClusterStatus {
+    /// Whether port 8080 serves plain HTTP rather than TLS.
+    pub fn serves_plain_http(&self) -> bool {
+        self.endpoint.as_ref().is_some_and(|url| url.starts_with("http://"))
+    }
 }
 
 /// One member of the Raft cluster.

@@ -14,7 +14,7 @@ pub struct SecretRef {
 }
 
 /// TLS on the client ports; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
     {"rule": "(self.mode == 'secret') == has(self.secretRef)", "message": "tls.secretRef belongs to the mode secret, which needs it"},
@@ -26,7 +26,10 @@ pub struct SecretRef {
 #[garde(allow_unvalidated)]
 pub struct Tls {
     /// Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
-    /// hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`.
+    /// hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`. Default:
+    /// `managed`.
+    // The CRD's default is for released clients, which require the member.
+    #[serde(default)]
     pub mode: TlsMode,
     /// For the mode `secret`: a `kubernetes.io/tls` Secret that you renew. The operator publishes its `ca.crt`, if any,
     /// for clients.
@@ -46,17 +49,18 @@ pub struct Tls {
     /// names. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub include_service_names: Option<bool>,
-    /// Keeps plain HTTP on port 8080, and uses the certificate only on port 8443, while readers move to TLS. Default:
-    /// false, so both ports use TLS.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub keep_plain_http: bool,
+    /// Serves plain HTTP on port 8080, so that tokens and values travel unencrypted there. Port 8443 always uses TLS.
+    /// Default: false, unless `status.plainHttpByDefault` is true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_plain_http: Option<bool>,
 }
 
 /// The source of the certificate that nodes serve to clients.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum TlsMode {
     /// The operator issues the certificate from the cluster's CA, and renews it every eight hours.
+    #[default]
     Managed,
     /// The certificate is in a Secret that you provide and renew.
     Secret,

@@ -22,6 +22,7 @@ mod model;
 mod observe;
 mod permanent_errors;
 mod placement;
+mod plain_http;
 mod plan;
 mod previous_issuer;
 mod resources;

@@ -106,11 +106,11 @@ async fn managed_certificate_is_served_and_renewed() {
 const CA_COPY: &str = "confman.io-server-ca";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn default_cluster_offers_tls_and_its_ca_follows_rotation() {
-    let world = World::bootstrapped(1, json!({})).await;
+async fn default_cluster_serves_only_tls_and_its_ca_follows_rotation() {
+    let world = World::bootstrapped(1, json!({"tls": null})).await;
     let status = world.wait_cluster("Ready", "True").await.status.unwrap_or_default();
     let host = format!("demo.{}.svc", world.namespace);
-    assert_eq!(status.endpoint, Some(format!("http://{host}:8080")));
+    assert_eq!(status.endpoint, Some(format!("https://{host}:8080")));
     assert_eq!(status.tls_endpoint, Some(format!("https://{host}:8443")));
     let service = json!(world.api::<Service>().must_get(CLUSTER).await);
     assert_eq!(service["spec"]["ports"][1]["port"], 8443);
@@ -127,19 +127,58 @@ async fn default_cluster_offers_tls_and_its_ca_follows_rotation() {
     let old = copy["data"]["ca.crt"].as_str().expect("a CA");
     let probed = probe_address(world.nodes.https_address(0), &host, old).await;
     probed.expect("the copy verifies the second port");
+    let probed = probe_tls(&world, &host, old).await;
+    probed.expect("the first port uses TLS too");
 
     let authority = Authority::new("ours").expect("a CA");
     let leaf = authority.issue_leaf("demo", &[host], None, std::time::Duration::from_hours(1));
     let (leaf, new) = (leaf.expect("a certificate"), authority.certificate_pem());
     let entries = json!({"tls.crt": leaf.certificate_pem, "tls.key": leaf.key_pem, "ca.crt": new});
     make_secret(&world, "own", entries).await;
-    let tls = json!({"mode": "secret", "secretRef": {"name": "own"}, "keepPlainHttp": true});
+    let tls = json!({"mode": "secret", "secretRef": {"name": "own"}});
     patch_cluster_spec(&world, json!({ "tls": tls })).await;
     eventually("the copy has both CAs", async || {
         let data = json!(maps.must_get(CA_COPY).await.data);
         ensure(data["ca.crt"] == format!("{new}{old}"), data)
     })
     .await;
+}
+
+/// Sets `spec.tls`, and waits until the status of that spec has plain HTTP open or closed.
+async fn set_tls(world: &World, tls: Value, is_open: bool) {
+    patch_cluster_spec(world, json!({ "tls": tls })).await;
+    let is_reported = |cluster: &ConfmanCluster| {
+        let status = cluster.status.clone().unwrap_or_default();
+        status.observed_generation == cluster.metadata.generation && status.serves_plain_http() == is_open
+    };
+    let clusters = world.api::<ConfmanCluster>();
+    clusters.wait_until(CLUSTER, "the port is reported", is_reported).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upgraded_cluster_keeps_plain_http_and_its_pods_until_the_port_is_closed() {
+    // Leave what release 0.9.0 would: the same pods, but nothing about the port in the spec or the status.
+    let mut world = World::bootstrapped(1, json!({})).await;
+    world.stop_operator().await;
+    let (clusters, sets) = (world.api::<ConfmanCluster>(), world.api::<StatefulSet>());
+    let template = async || sets.must_get(CLUSTER).await.spec.map(|spec| spec.template);
+    let before = template().await;
+    patch_cluster_spec(&world, json!({"tls": null})).await;
+    let unrecorded = json!({"status": {"plainHttpByDefault": null}});
+    let written = clusters.merge_status(CLUSTER, &unrecorded).await;
+    written.expect("an admin may write it");
+
+    world.restart_operator().await;
+    let is_recorded = |cluster: &ConfmanCluster| json!(cluster.status)["plainHttpByDefault"] == true;
+    clusters.wait_until(CLUSTER, "the port is kept", is_recorded).await;
+    set_tls(&world, json!({"hosts": ["config.example.com"]}), true).await;
+    assert_eq!(template().await, before);
+
+    set_tls(&world, json!({"keepPlainHttp": false}), false).await;
+    let closed = template().await;
+    assert_ne!(closed, before);
+    set_tls(&world, Value::Null, false).await;
+    assert_eq!(template().await, closed);
 }
 
 #[tokio::test(flavor = "multi_thread")]

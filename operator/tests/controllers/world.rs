@@ -238,9 +238,10 @@ impl World {
         }
     }
 
+    /// Creates the cluster. Unless `overrides` has `tls`, it serves plain HTTP, over which the tests read.
     pub(crate) async fn create_cluster(&self, overrides: Value) -> ConfmanCluster {
         let mut spec = json!({"replicas": self.count, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"],
-            "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
+            "auth": {"apiKeysSecretRef": {"name": "api-keys"}}, "tls": {"keepPlainHttp": true}});
         merge(&mut spec, overrides);
         let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": CLUSTER}, "spec": spec});
         self.api().must_create(object).await

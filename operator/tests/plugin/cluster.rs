@@ -61,6 +61,7 @@ impl Cluster {
         let operator = world.run_operator(&nodes, true).await;
         spec["replicas"] = json!(1);
         spec["image"] = json!("localhost/confman-node:dev");
+        spec["tls"] = json!({"keepPlainHttp": true});
         let created = world.create("platform", "confmanclusters", NAME, spec).await;
         created.expect("platform may make clusters");
         Self {
@@ -113,6 +114,7 @@ impl Cluster {
         world.api::<Secret>("admin").await.must_create(keys).await;
         spec["replicas"] = json!(1);
         spec["image"] = json!("localhost/confman-node:dev");
+        spec["tls"] = json!({"keepPlainHttp": true});
         spec["auth"] = json!({"apiKeysSecretRef": {"name": "api-keys"}});
         if let Some(keys) = encryption_keys {
             let secret = json!({"metadata": {"name": "sealing"}, "stringData": {"keys": keys}});

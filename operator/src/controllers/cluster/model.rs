@@ -37,7 +37,8 @@ const DEFAULT_VOLUME_LOSS_TIMEOUT: Duration = Duration::from_mins(10);
 /// The input of the planner: the state of one cluster in Kubernetes and on its nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
-    /// The object, with `spec.image` resolved. While a TLS change is deferred, `spec.tls` is that of the pods.
+    /// The object, with `spec.image` and `spec.tls` resolved. While a TLS change is deferred, `spec.tls` is that of
+    /// the pods.
     pub cluster: ConfmanCluster,
     /// The cluster ID: the one on the CA Secret, or else the one that follows from the object's status, spec or UID.
     pub id: String,
@@ -73,6 +74,8 @@ pub(crate) struct Observed {
     pub previous_issuer: Option<PreviousIssuer>,
     /// Secrets that the spec references but that do not exist.
     pub missing_secrets: Vec<MissingSecret>,
+    /// Whether plain HTTP stays open if the spec does not say.
+    pub plain_http_by_default: bool,
     pub serving_certificate: ServingCertificate,
     /// What the cluster's Service and CA `ConfigMap` offer to clients now.
     pub published_tls: PublishedTls,

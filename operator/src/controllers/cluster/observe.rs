@@ -27,7 +27,7 @@ use super::model::{
 use super::previous_issuer::PreviousIssuer;
 use super::resources::metadata::STATEFUL_SET_KIND;
 use super::resources::{self, desired_resources, prune_protection, settings, statefulset, tls};
-use super::{client_tls, image, placement};
+use super::{client_tls, image, placement, plain_http};
 use crate::error::{Error, with_causes};
 use crate::names::{self, ClusterNames};
 use crate::node_client::clients::{CA_ENTRY, NodeAddress, node_count};
@@ -73,6 +73,8 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     };
 
     let mut resolved = image::with_resolved_image(cluster, stateful_set.as_ref(), &context.node_image);
+    let plain_http_by_default = plain_http::is_default(cluster, stateful_set.as_ref());
+    plain_http::resolve(&mut resolved.spec, plain_http_by_default);
     let (serving_certificate, deferred_tls) =
         certificate::observe(&mut resolved, stateful_set.as_ref(), ca_secret, nodes.as_ref(), context).await?;
     let hosts = tls::managed_hosts(&resolved);
@@ -98,6 +100,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         is_eks: false,
         previous_issuer: None,
         missing_secrets: secrets::find_missing(cluster, &secrets).await?,
+        plain_http_by_default,
         serving_certificate,
         published_tls: certificate::published(cluster, context).await?,
         desired_tls: PublishedTls::default(),

@@ -15,8 +15,7 @@ use super::identity::IDENTITY_RULES;
 use super::members::{has_quorum, most_current_status};
 use super::model::{ClusterPhase, ExecutionResult, Observed, Plan};
 use super::plan::{cold_start, recovery, volumes};
-use super::resources::tls;
-use super::{backup, client_tls, image, placement};
+use super::{backup, client_tls, image, placement, plain_http};
 use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
@@ -102,10 +101,10 @@ pub(super) fn compute_status(
         ready_replicas: set.and_then(|set| Some(set.status.as_ref()?.ready_replicas.unwrap_or(0))),
         last_backup_time: backup::newest_backup(cluster, statuses, timestamp).map(|time| time.to_string()),
         storage_size: volumes::size_in_effect(observed).or(old.storage_size),
-        endpoint: tls::client_url(cluster),
         ..old
     };
 
+    plain_http::apply_to_status(observed, &mut next);
     client_tls::apply_to_status(observed, plan, &mut next);
     if let Some(governance) = governance {
         governance.apply_to_status(cluster, &mut next);

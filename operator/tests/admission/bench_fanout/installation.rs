@@ -159,7 +159,7 @@ impl Installation {
         world.api::<Secret>("admin").await.must_create(keys).await;
         let spec = json!({"replicas": NODES, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform", "user:admin"],
             "identity": {"humans": {"include": ["user:*", "user:admin"]}},
-            "delegations": delegations, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
+            "delegations": delegations, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}, "tls": {"keepPlainHttp": true}});
         let create = async || world.create("platform", "confmanclusters", "demo", spec.clone()).await;
         let cluster = eventually("the cluster is admitted", create).await;
         self.nodes.mount_secrets(&self.admin, &world.namespace, "demo").await;

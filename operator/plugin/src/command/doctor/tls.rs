@@ -18,10 +18,10 @@ const MAX_NAMED_READERS: usize = 10;
 const MAX_LISTS: usize = 20;
 
 pub(super) async fn check(nodes: Option<&NodeConnection>, cluster: &ConfmanCluster) -> Finding {
-    if !cluster.spec.serves_plain_http() {
-        return Finding::ok(CHECK_NAME, "spec.tls closes plain HTTP");
-    }
-    let Some(endpoint) = cluster.status.as_ref().and_then(|it| it.tls_endpoint.as_deref()) else {
+    let Some(status) = cluster.status.as_ref().filter(|status| status.serves_plain_http()) else {
+        return Finding::ok(CHECK_NAME, "plain HTTP is closed");
+    };
+    let Some(endpoint) = status.tls_endpoint.as_deref() else {
         return Finding::warning(
             CHECK_NAME,
             "tokens and values travel over plain HTTP, and no TLS is offered beside it",
@@ -52,13 +52,8 @@ async fn list_readers(nodes: &NodeConnection) -> Result<Vec<ReadersView>, Client
 }
 
 fn close_command(cluster: &ConfmanCluster) -> String {
-    let tls = if cluster.spec.tls.is_some() {
-        json!({"keepPlainHttp": false})
-    } else {
-        json!({"mode": "managed"})
-    };
     let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
-    let patch = json!({"spec": {"tls": tls}});
+    let patch = json!({"spec": {"tls": {"keepPlainHttp": false}}});
     format!("kubectl -n {namespace} patch confmancluster {name} --type=merge -p '{patch}'")
 }
 
@@ -96,14 +91,14 @@ fn check_readers(lists: &[ReadersView], endpoint: &str, close: &str) -> Finding 
     let scopes: Vec<_> = lists.iter().map(|list| list.namespace.as_str()).collect();
     if !scopes.contains(&"/") {
         let message = format!(
-            "nobody reads {} over plain HTTP; an admin of / sees all readers",
+            "plain HTTP is open, but nobody reads {} over it; an admin of / sees all readers",
             scopes.join(", ")
         );
         return Finding::ok(CHECK_NAME, message);
     }
 
-    let message =
-        "nobody is left on plain HTTP: the nodes remember no such read, for up to 24 hours or since they started";
+    let message = "plain HTTP is open, but nobody is left on it: the nodes remember no such read, for up to 24 hours \
+                   or since they started";
     Finding::ok(CHECK_NAME, message).with_fix(format!("close it: {close}"))
 }
 
@@ -116,6 +111,21 @@ fn describe(reader: &ReaderView) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn open_port_is_named_although_the_spec_omits_it() {
+        for (endpoint, expected) in [
+            ("http://demo:8080", "plain HTTP is open"),
+            ("https://demo:8080", "plain HTTP is closed"),
+        ] {
+            let cluster = json!({"metadata": {"name": "demo"}, "spec": {"rootAdmins": ["user:ada"]},
+                "status": {"endpoint": endpoint, "tlsEndpoint": "https://demo:8443"}});
+            let cluster: ConfmanCluster = serde_json::from_value(cluster).expect("a cluster");
+            let finding = Box::pin(check(None, &cluster)).await;
+            let finding = json!(finding);
+            assert!(finding["message"].to_string().contains(expected), "{finding}");
+        }
+    }
 
     #[test]
     fn plain_readers_are_named_and_only_a_full_list_clears_them() {

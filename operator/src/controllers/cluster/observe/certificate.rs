@@ -88,7 +88,7 @@ async fn find_serving_certificate(
     ca_secret: Option<&Secret>,
     context: &Context,
 ) -> Result<ServingCertificate, Error> {
-    let tls = tls.unwrap_or(&tls::DEFAULT);
+    let tls = tls.unwrap_or(&tls::WITH_PLAIN_HTTP);
     let name = match tls.mode {
         TlsMode::Managed => {
             return Ok(ServingCertificate::Available(

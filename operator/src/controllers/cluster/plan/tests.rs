@@ -66,6 +66,7 @@ pub(crate) fn starting_cluster() -> Observed {
         admission_enforcement: Some(Ok(())),
         is_eks: false,
         missing_secrets: Vec::new(),
+        plain_http_by_default: true,
         serving_certificate: ServingCertificate::Available(None),
         published_tls: PublishedTls::default(),
         desired_tls: PublishedTls::default(),
@@ -420,10 +421,10 @@ fn both_services_declare_same_client_port_protocol() {
 }
 
 #[test]
-fn second_port_always_has_a_certificate_and_tls_setting_closes_plain_http() {
+fn second_port_always_has_a_certificate_and_first_has_it_without_plain_http() {
     let own = json!({"mode": "secret", "secretRef": {"name": "own"}, "keepPlainHttp": true});
     for (settings, secret, scheme) in [
-        (Value::Null, "demo-nodes", "http"),
+        (json!({"keepPlainHttp": true}), "demo-nodes", "http"),
         (own, "own", "http"),
         (json!({"mode": "managed"}), "demo-nodes", "https"),
     ] {

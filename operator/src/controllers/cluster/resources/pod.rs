@@ -76,7 +76,7 @@ pub(super) fn pod_spec(
 
     let directory = mount_config(&mut pod, &mut node, tls_volume(cluster, names));
     append(&mut node.env, env_var("CONFMAN_HTTPS_TLS_DIR", &directory));
-    if !cluster.spec.serves_plain_http() {
+    if !tls::serves_plain_http(cluster) {
         append(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
     }
 
@@ -104,7 +104,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
         http_get: Some(HTTPGetAction {
             path: Some(path.to_owned()),
             port: IntOrString::String(HTTP_PORT.0.to_owned()),
-            scheme: (!cluster.spec.serves_plain_http()).then(|| "HTTPS".to_owned()),
+            scheme: (!tls::serves_plain_http(cluster)).then(|| "HTTPS".to_owned()),
             ..HTTPGetAction::default()
         }),
         period_seconds: Some(period_seconds),

@@ -6,6 +6,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::metadata::{component_labels, metadata_with_name, selector_labels};
 use super::ports::{HTTP_PORT, HTTPS_PORT, NamedPort, PORTS};
+use super::tls;
 use crate::names::ClusterNames;
 
 /// Builds the headless Service that gives each pod its DNS name. It publishes unready pods too, since nodes must find
@@ -44,7 +45,7 @@ fn service_ports(cluster: &ConfmanCluster, ports: &[NamedPort], offers_https: bo
 /// Builds a port for either Service. Both must declare the same protocol for a port, because Istio may read either
 /// Service, and treats a port named `http` as plain HTTP unless `appProtocol` says otherwise.
 fn service_port(cluster: &ConfmanCluster, (name, port): NamedPort) -> ServicePort {
-    let is_https = name == HTTPS_PORT.0 || (name == HTTP_PORT.0 && !cluster.spec.serves_plain_http());
+    let is_https = name == HTTPS_PORT.0 || (name == HTTP_PORT.0 && !tls::serves_plain_http(cluster));
     ServicePort {
         app_protocol: is_https.then(|| "https".to_owned()),
         name: Some(name.to_owned()),

@@ -54,8 +54,8 @@ pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     };
     remove_fields(settings.get_mut("tls"), &NON_POD_TLS_FIELDS);
     remove_fields(Some(&mut settings), &NON_POD_FIELDS);
-    // These settings give the same pods as none.
-    if settings.get("tls") == Some(&json!(tls::DEFAULT)) {
+    // Earlier releases made the same pods without `spec.tls`.
+    if settings.get("tls") == Some(&json!(tls::WITH_PLAIN_HTTP)) {
         remove_fields(Some(&mut settings), &["tls"]);
     }
     // The forges' Secrets and their URLs are the only part of `identity` that pods depend on.

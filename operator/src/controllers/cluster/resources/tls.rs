@@ -23,22 +23,28 @@ const SECOND_PORT_VOLUME: &str = "https-tls";
 /// Annotation of the CA `ConfigMap` with [`CaBundle::earlier_until`].
 const EARLIER_UNTIL_ANNOTATION: &str = "confman.io/earlier-cas-until";
 
-/// The settings of a cluster that omits `spec.tls`.
-pub(crate) static DEFAULT: Tls = Tls {
+/// What no `spec.tls` meant to earlier releases. A resolved spec has none only while it describes pods that have no
+/// certificate.
+pub(crate) static WITH_PLAIN_HTTP: Tls = Tls {
     mode: TlsMode::Managed,
     secret_ref: None,
     issuer_ref: None,
     hosts: Vec::new(),
     include_service_names: None,
-    keep_plain_http: true,
+    keep_plain_http: Some(true),
 };
 
 pub(super) fn in_effect(cluster: &ConfmanCluster) -> &Tls {
-    cluster.spec.tls.as_ref().unwrap_or(&DEFAULT)
+    cluster.spec.tls.as_ref().unwrap_or(&WITH_PLAIN_HTTP)
+}
+
+/// Whether the first port of the resolved `cluster` serves plain HTTP rather than TLS.
+pub(crate) fn serves_plain_http(cluster: &ConfmanCluster) -> bool {
+    in_effect(cluster).keep_plain_http == Some(true)
 }
 
 pub(super) fn volume_name(tls: &Tls) -> &'static str {
-    if tls.keep_plain_http {
+    if tls.keep_plain_http == Some(true) {
         SECOND_PORT_VOLUME
     } else {
         BOTH_PORTS_VOLUME
@@ -74,7 +80,7 @@ fn certificate_hosts(tls: &Tls, names: &ClusterNames) -> Vec<String> {
 
 /// Returns the URL of the first client port. With TLS it is `None` if the certificate covers only wildcards.
 pub(crate) fn client_url(cluster: &ConfmanCluster) -> Option<String> {
-    if !cluster.spec.serves_plain_http() {
+    if !serves_plain_http(cluster) {
         return url_with_tls(cluster, HTTP_PORT.1);
     }
     let names = ClusterNames::for_cluster(cluster);
@@ -175,7 +181,7 @@ pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> 
         issuer_ref: None,
         hosts: Vec::new(),
         include_service_names: None,
-        keep_plain_http: volume.name == SECOND_PORT_VOLUME,
+        keep_plain_http: (volume.name == SECOND_PORT_VOLUME).then_some(true),
     })
 }
 
