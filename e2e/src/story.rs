@@ -85,6 +85,8 @@ pub struct DemoContext<'a> {
     replacements: Vec<Replacement>,
     /// The release that runs instead of this build, and the directory with its binaries.
     released: Option<(Release, PathBuf)>,
+    /// Whether pods read over plain HTTP: a release's default, and an option of this build.
+    reads_plain_http: bool,
     /// Directory for the rewritten manifests; it lives as long as the Kubernetes cluster.
     dir: PathBuf,
     /// Suffix for the names of manually created requests, so that the demo can run again on the same cluster.
@@ -110,6 +112,7 @@ impl<'a> DemoContext<'a> {
             open: String::new(),
             replacements: Vec::new(),
             released: None,
+            reads_plain_http: false,
             dir: kubernetes.dir()?,
             run_id: format!("{:x}", since_epoch.as_secs()),
         })
@@ -122,6 +125,7 @@ impl<'a> DemoContext<'a> {
             shell::link_plugin(self.kubernetes, &binaries.join("kubectl-confman"))?;
         }
         self.released = Some((release, binaries));
+        self.reads_plain_http = true;
         Ok(())
     }
 
@@ -251,7 +255,7 @@ pub(crate) const DEMO_STEPS: &[Step] = &[
         diagnostics: &[REQUESTS, OPERATOR_LOGS, NODE_LOGS],
     },
     Step {
-        title: "A pod reads the value over HTTP, through the Service",
+        title: "A pod reads the value through the Service",
         why: "Readers need no Kubernetes API: an API key from a Secret and any node are enough.",
         run: reading::read_from_pod,
         diagnostics: &[NODE_LOGS, PODS, EVENTS],
@@ -293,12 +297,16 @@ pub fn run_demo<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow:
     run_in_new_context(console, kubernetes, DEMO_STEPS)
 }
 
-/// Runs only the setup steps, for tests that continue on their own with a serving cluster.
+/// Runs only the setup steps, for tests that continue on their own with a serving cluster. It keeps plain HTTP for
+/// their readers.
 ///
 /// # Errors
 /// As [`run_demo`].
 pub fn run_setup<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<DemoContext<'a>> {
-    run_in_new_context(console, kubernetes, &DEMO_STEPS[..SETUP_STEPS])
+    let mut demo = DemoContext::new(console, kubernetes)?;
+    demo.reads_plain_http = true;
+    demo.run_steps(&DEMO_STEPS[..SETUP_STEPS])?;
+    Ok(demo)
 }
 
 /// As [`run_setup`], with a release's charts, and its node and operator from `binaries`.

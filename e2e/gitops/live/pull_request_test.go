@@ -351,6 +351,7 @@ spec:
   # The key exports the whole audit log.
   rootAdmins: ["user:admin", "user:platform", "key:reader"]
   identity: %[4]s
+  tls: {keepPlainHttp: true}
   storage: {size: 1Gi}
   resources: {requests: {cpu: 50m, memory: 128Mi}}
 ---

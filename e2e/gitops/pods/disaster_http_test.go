@@ -62,9 +62,11 @@ func readFromTrialCluster(h httpTeam) {
 	defer h.shell("delete confmancluster trial")
 	h.store.createTrial(h.restoring)
 	h.shell("pod/trial-0 --timeout")
-	address := h.forwardTrialPort()
-	h.check(contains(h.shell("curl ", "localhost:8080", address), backedUp))
-	h.check(contains(h.shell("curl ", "localhost:8080", address, "checkout", "former"), `"status":404`))
+	h.shell("get configmap trial-server-ca")
+	// The certificate has this name, but no IP address.
+	address := strings.Replace(h.forwardTrialPort(), "127.0.0.1", "localhost", 1)
+	h.check(contains(h.shell("curl ", "localhost:8443", address), backedUp))
+	h.check(contains(h.shell("curl ", "localhost:8443", address, "checkout", "former"), `"status":404`))
 	h.expectNeverPrinted(backedUp, allowedReaders...)
 }
 
@@ -181,6 +183,6 @@ func (h httpTeam) shell(part string, replacements ...string) string {
 	names := strings.NewReplacer(append(replacements, "/teams/shop", "/"+h.name, "shop", h.name)...)
 	command := h.command("sh", "-ec", names.Replace(h.store.runbookLine(part)))
 	command.Dir = h.folder
-	command.Env = append(command.Env, "no_proxy=127.0.0.1")
+	command.Env = append(command.Env, "no_proxy=127.0.0.1,localhost")
 	return h.run(command)
 }

@@ -55,6 +55,8 @@ func newStore(t *testing.T, nodes int) store {
 	for _, field := range []string{"image", "identity", "storage", "resources", "auth"} {
 		spec[field] = sample.At("spec", field)
 	}
+	// Some readers use plain HTTP. A release's CRD requires the mode.
+	spec["tls"] = fields{"mode": "managed", "keepPlainHttp": true}
 	s.create("demo", spec)
 	return s
 }
@@ -95,6 +97,7 @@ func (s store) createTrial(restoring fields) {
 	spec := maps.Clone(restoring)
 	spec["replicas"] = 1
 	delete(spec, "backup")
+	delete(spec, "tls")
 	s.create("trial", spec)
 }
 

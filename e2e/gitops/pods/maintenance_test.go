@@ -27,7 +27,8 @@ type platformTeam struct{ httpTeam }
 
 func TestMaintenance(t *testing.T) {
 	s := store{team: connect(t).newTeam(t, "config", 3)}
-	s.installWithChart("cluster.admins={admin,bob}", "cluster.spec.identity.humans.include={user:*,user:admin}", "cluster.spec.storage.size=1Gi")
+	s.installWithChart("cluster.admins={admin,bob}", "cluster.spec.identity.humans.include={user:*,user:admin}", "cluster.spec.storage.size=1Gi",
+		"cluster.spec.tls.keepPlainHttp=true")
 	s.await("the shared host is reported", s.object(), hasCondition("Spread", "False", "QuorumOnOneHost"))
 	s.replaceAdmin()
 

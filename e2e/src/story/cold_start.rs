@@ -23,7 +23,7 @@ const CONFIG_MAP: &str = "payments-config";
 /// These run after the demo's setup on a release.
 pub(super) const STEPS: &[Step] = &[
     Step {
-        title: "Values are published on the old release, and a pod reads one",
+        title: "Values are published on the old release, and a pod reads one over plain HTTP",
         why: "They must outlast the upgrade, with their versions and their audit trail.",
         run: publish_values,
         diagnostics: &[REQUESTS, OPERATOR_LOGS, NODE_LOGS, PODS],

@@ -92,7 +92,7 @@ fn image_repository_and_tag<'a>(replacements: &'a [Replacement], name: &str) -> 
 pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.apply("e2e/src/story/samples/namespace.yaml")?;
     create_api_key(demo)?;
-    let samples = demo.prepare_manifest(SAMPLES)?;
+    let samples = prepare_samples(demo, "")?;
     // The admission Service may become reachable slightly later than its pods.
     demo.console
         .wait_for("admission", STEP_TIMEOUT, || match demo.apply(&samples) {
@@ -117,6 +117,22 @@ pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String
         demo.run_as_admin(&["confman", "doctor"])?;
     }
     Ok(format!("three nodes are ready, {} is the leader", demo.leader))
+}
+
+/// Copies the samples, with the YAML lines `more_spec` in the cluster's spec, and returns their directory.
+pub(super) fn prepare_samples(demo: &DemoContext<'_>, more_spec: &str) -> anyhow::Result<String> {
+    let samples = demo.prepare_manifest(SAMPLES)?;
+    let nodes = format!("{samples}/nodes.yaml");
+    let manifest = std::fs::read_to_string(&nodes).with_context(|| format!("read {nodes}"))?;
+    // A release's cluster must have plain HTTP by its default, which is what an upgrade has to keep.
+    let tls = if demo.reads_plain_http && demo.released.is_none() {
+        "  tls: {keepPlainHttp: true}\n"
+    } else {
+        ""
+    };
+    let manifest = format!("{}\n{tls}{more_spec}", manifest.trim_end());
+    std::fs::write(&nodes, manifest).with_context(|| format!("write {nodes}"))?;
+    Ok(samples)
 }
 
 pub(super) fn await_ready(demo: &DemoContext<'_>) -> anyhow::Result<()> {

@@ -7,12 +7,13 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::day_two::{await_members, pod_uids};
-use super::install::{await_leader, await_ready, install_charts, load_images, node_image, test_installation};
+use super::install::{
+    await_leader, await_ready, install_charts, load_images, node_image, prepare_samples, test_installation,
+};
 use super::reading::{await_value, reader_stats};
 use super::rollout::{self, CANARY, CHECKOUT};
 use super::{
-    CLUSTER, DemoContext, NAMESPACE, OPERATOR_LOGS, QUALIFIED_KEY, ROLLOUT_STATUS, SAMPLES, STEP_TIMEOUT,
-    SYSTEM_NAMESPACE, Step,
+    CLUSTER, DemoContext, NAMESPACE, OPERATOR_LOGS, QUALIFIED_KEY, ROLLOUT_STATUS, STEP_TIMEOUT, SYSTEM_NAMESPACE, Step,
 };
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::{check_condition, condition, text_at};
@@ -29,7 +30,7 @@ const RESTORE_LOGS: &str = "kubectl logs demo-0 --all-containers --tail=50";
 /// These run after the whole demo on a release.
 pub(super) const STEPS: &[Step] = &[
     Step {
-        title: "Operator and nodes are upgraded to this build; every read succeeds",
+        title: "Operator and nodes are upgraded to this build; every read over plain HTTP succeeds",
         why: "Nodes restart one at a time, the leader last, and only while all others are healthy.",
         run: upgrade,
         diagnostics: &[CLUSTER_STATUS, ROLLOUT_STATUS, OPERATOR_LOGS, PODS],
@@ -225,14 +226,9 @@ fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         demo.run_as_admin(&words)?;
     }
 
-    // Apply the samples again, with `restoreFrom` added.
-    let samples = demo.prepare_manifest(SAMPLES)?;
-    let nodes = format!("{samples}/nodes.yaml");
-    let manifest = std::fs::read_to_string(&nodes).with_context(|| format!("read {nodes}"))?;
-    let source = backup_location();
-    let restored = format!("{}\n  restoreFrom:\n    source: {source}\n", manifest.trim_end());
-    std::fs::write(&nodes, restored).with_context(|| format!("write {nodes}"))?;
-    demo.apply(&samples)?;
+    // Apply the samples again, with `restoreFrom` added. This new cluster also gets `keepPlainHttp`.
+    let restore_from = format!("  restoreFrom:\n    source: {}\n", backup_location());
+    demo.apply(&prepare_samples(demo, &restore_from)?)?;
     await_ready(demo)?;
 
     await_value(demo, &value)?;

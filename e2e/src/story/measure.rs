@@ -5,12 +5,14 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use confman_api::client::{Client, ClientOptions, Credential};
+use confman_api::ids::{ConfigKey, NamespacePath};
 
 use super::install::reader_api_key;
 use super::publish::{approval_arguments, await_digest, request_manifest, review_patch};
-use super::{APPROVER, CLUSTER, DemoContext, KEY, PATH, REQUESTER, STEP_TIMEOUT};
+use super::{APPROVER, CLUSTER, DemoContext, KEY, NAMESPACE, PATH, REQUESTER, STEP_TIMEOUT};
 use crate::harness::console::PollResult;
-use crate::harness::http::Connection;
+use crate::harness::kubectl::text_at;
 use confman_launcher::processes::Process;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -21,32 +23,39 @@ pub fn measure_approval_to_read(demo: &DemoContext<'_>, count: usize) -> anyhow:
     let dir = tempfile::tempdir().context("make room for a log")?;
     let mut forward = demo
         .kubectl
-        .command(None, &["port-forward", &format!("service/{CLUSTER}"), ":8080"]);
+        .command(None, &["port-forward", &format!("service/{CLUSTER}"), ":8443"]);
     let mut forward = Process::start("port-forward", &mut forward, dir.path())?;
-    let address = demo.console.wait_for("the forwarded port", STEP_TIMEOUT, || {
+    let url = demo.console.wait_for("the forwarded port", STEP_TIMEOUT, || {
         forward.expect_running()?;
         let log = std::fs::read_to_string(dir.path().join("port-forward.log")).unwrap_or_default();
         let port = log.split("127.0.0.1:").nth(1).and_then(|rest| rest.split(' ').next());
         Ok(port.map_or(PollResult::NotYet(String::new()), |port| {
-            PollResult::Found(format!("127.0.0.1:{port}"))
+            PollResult::Found(format!("https://localhost:{port}"))
         }))
     })?;
-    let api_key = reader_api_key(demo)?;
+    let ca = demo.kubectl.get(NAMESPACE, "configmap", "demo-server-ca")?;
+    let ca = ca.context("the cluster publishes no CA")?;
+    let client = Client::new(&ClientOptions {
+        endpoints: vec![url],
+        credential: Credential::ApiKey(reader_api_key(demo)?),
+        ca_pem: Some(text_at(&ca, "/data/ca.crt").as_bytes().to_vec()),
+        timeout: READ_TIMEOUT,
+    })?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     (0..count)
-        .map(|number| runtime.block_on(measure_one(demo, number, &address, &api_key)))
+        .map(|number| runtime.block_on(Box::pin(measure_one(demo, number, &client))))
         .collect()
 }
 
-async fn measure_one(demo: &DemoContext<'_>, number: usize, address: &str, api_key: &str) -> anyhow::Result<Duration> {
+async fn measure_one(demo: &DemoContext<'_>, number: usize, client: &Client) -> anyhow::Result<Duration> {
     let name = demo.request_name(&format!("measured-{number}"));
     let value = format!("measured-{number}-{name}");
     submit_quietly(demo, &request_manifest(&name, &value, "Measure the way"))?;
     let patch = review_patch(APPROVER, &await_digest(demo, &name)?, "measured");
-    let mut connection = Connection::open(address).await?;
-    let request = format!(
-        "GET /api/v1/config{PATH}/{KEY} HTTP/1.1\r\nhost: {CLUSTER}\r\naccept: text/plain\r\nx-api-key: {api_key}\r\n\r\n"
-    );
+    let (namespace, key) = (NamespacePath::parse(PATH)?, ConfigKey::parse(KEY)?);
+    let expected = serde_json::to_string(&value)?;
+    // Connect before the clock starts.
+    Box::pin(client.get_value(&namespace, &key)).await?;
     let started = Instant::now();
     let mut approval = demo
         .kubectl
@@ -54,13 +63,13 @@ async fn measure_one(demo: &DemoContext<'_>, number: usize, address: &str, api_k
         .stdout(Stdio::null())
         .spawn()?;
     loop {
-        let (status, body) = connection.send(request.as_bytes()).await?;
-        if status == 200 && body == value.as_bytes() {
+        let found = Box::pin(client.get_value(&namespace, &key)).await?;
+        if found.is_some_and(|found| found.value.get() == expected) {
             break;
         }
         anyhow::ensure!(
             started.elapsed() < READ_TIMEOUT,
-            "not read within {} s: status {status}",
+            "not read within {} s",
             READ_TIMEOUT.as_secs()
         );
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -1,4 +1,4 @@
-# The pod that reads in the story: it has an API key from a Secret, and nothing else.
+# The pod that reads in the story: it has an API key from a Secret and the cluster's CA, and nothing else.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -16,13 +16,17 @@ spec:
     - name: reader
       image: localhost/confman-reader:dev
       imagePullPolicy: IfNotPresent
-      args: ["loop", "http://demo:8080/api/v1/config/teams/payments/api-version"]
+      args: ["loop", "https://demo:8443/api/v1/config/teams/payments/api-version"]
       env:
         - name: CONFMAN_API_KEY
           valueFrom:
             secretKeyRef:
               name: reader-api-key
               key: api-key
+        - name: CONFMAN_CA_FILE
+          value: /ca/ca.crt
+      volumeMounts:
+        - {name: ca, mountPath: /ca, readOnly: true}
       resources:
         requests: {cpu: 10m, memory: 16Mi}
         limits: {memory: 64Mi}
@@ -31,3 +35,7 @@ spec:
         readOnlyRootFilesystem: true
         capabilities:
           drop: [ALL]
+  volumes:
+    # Optional, because the lifecycle test reads over plain HTTP from a release that publishes no CA.
+    - name: ca
+      configMap: {name: demo-server-ca, optional: true}

@@ -3,22 +3,33 @@
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::{CLUSTER, DemoContext, KEY, PATH, STEP_TIMEOUT};
+use super::{DemoContext, KEY, PATH, STEP_TIMEOUT};
 use crate::harness::console::PollResult;
+use crate::harness::images::copy_manifest;
 use crate::harness::kubectl::text_at;
 
 /// The pod that reads in a loop; its manifest is next to this file.
 pub(super) const POD: &str = "reader";
 const MANIFEST: &str = "e2e/src/story/reader.yaml";
+/// The server in that manifest.
+const TLS_SERVER: &str = "https://demo:8443";
+const PLAIN_SERVER: &str = "http://demo:8080";
 
 /// Starts the reader pod, which keeps reading until the demo ends, and checks its value. Replaces a pod from an earlier
 /// run, whose counters would be stale.
 pub(super) fn read_from_pod(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.kubectl
         .run_silently(&["delete", "pod", POD, "--ignore-not-found"])?;
-    demo.apply(&demo.prepare_manifest(MANIFEST)?)?;
+    let server = if demo.reads_plain_http {
+        PLAIN_SERVER
+    } else {
+        TLS_SERVER
+    };
+    let mut replacements = demo.replacements.clone();
+    replacements.push((TLS_SERVER.to_owned(), server.to_owned()));
+    demo.apply(&copy_manifest(MANIFEST, &demo.dir, &replacements)?)?;
     demo.await_condition("pod", POD, "Ready")?;
-    let url = format!("http://{CLUSTER}:8080/api/v1/config{PATH}/{KEY}");
+    let url = format!("{server}/api/v1/config{PATH}/{KEY}");
     let document = get_from_pod(demo, &url)?;
     let (value, version) = demo.published.last().context("nothing was published")?;
     anyhow::ensure!(text_at(&document, "/value") == value, "the pod reads {document}");
@@ -26,7 +37,14 @@ pub(super) fn read_from_pod(demo: &mut DemoContext<'_>) -> anyhow::Result<String
         document["version"].as_u64() == Some(*version),
         "the pod reads {document}"
     );
-    Ok(format!("the pod reads {value:?}, version {version}"))
+    if !demo.reads_plain_http {
+        let plain = url.replacen(TLS_SERVER, PLAIN_SERVER, 1);
+        let answer = demo
+            .kubectl
+            .run_silently(&["exec", POD, "--", "/reader", "get", &plain]);
+        anyhow::ensure!(answer.is_err(), "a new cluster serves plain HTTP");
+    }
+    Ok(format!("the pod reads {value:?}, version {version}, from {server}"))
 }
 
 /// Sends one `GET` from inside the reader pod, with the API key from its Secret.

@@ -11,7 +11,7 @@ use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_e2e::harness::http::Connection;
 
-/// Reads one URL, `http://host:port/path`; the API key is in `CONFMAN_API_KEY`.
+/// Reads one URL, `http://host:port/path` or the same with `https`; the API key is in `CONFMAN_API_KEY`.
 #[derive(Debug, Parser)]
 enum Arguments {
     /// Reads once as JSON and prints the response.
@@ -77,7 +77,7 @@ async fn main() -> anyhow::Result<()> {
 
 async fn read(url: &str, api_key: &str, accept: &str) -> anyhow::Result<String> {
     if url.starts_with("https://") {
-        return Box::pin(read_over_tls(url, api_key)).await;
+        return Box::pin(read_over_tls(url, api_key, accept)).await;
     }
     let (address, path) = split_url(url)?;
     let request = format!(
@@ -90,8 +90,8 @@ async fn read(url: &str, api_key: &str, accept: &str) -> anyhow::Result<String> 
     Ok(body)
 }
 
-/// Reads one value as JSON, over a new connection and with the CAs that the file has now.
-async fn read_over_tls(url: &str, api_key: &str) -> anyhow::Result<String> {
+/// Reads one value over a new connection, with the CAs that the file has now. Returns what a node would for `accept`.
+async fn read_over_tls(url: &str, api_key: &str, accept: &str) -> anyhow::Result<String> {
     let (base, path) = url.split_once("/api/v1/config").context("the URL must name a value")?;
     let (namespace, key) = path.rsplit_once('/').context("the URL must name a key")?;
     let ca_file = std::env::var("CONFMAN_CA_FILE").context("CONFMAN_CA_FILE is not set")?;
@@ -103,7 +103,12 @@ async fn read_over_tls(url: &str, api_key: &str) -> anyhow::Result<String> {
     })?;
     let (namespace, key) = (NamespacePath::parse(namespace)?, ConfigKey::parse(key)?);
     let found = client.get_value(&namespace, &key).await?;
-    Ok(found.context("there is no such value")?.value.get().to_owned())
+    let found = found.context("there is no such value")?;
+    if accept == "application/json" {
+        return Ok(serde_json::to_string(&found)?);
+    }
+    let json = found.value.get();
+    Ok(serde_json::from_str(json).unwrap_or_else(|_| json.to_owned()))
 }
 
 /// Splits a URL into `host:port` and path.

@@ -37,9 +37,9 @@ pub(super) fn reader_moves_and_plain_http_closes(case: &Case<'_>) -> anyhow::Res
     let plain_reads = reads_without_failure(case, &old)?;
     ensure_contains("the readers", &list_readers(case)?, &["\"tls\":true"])?;
 
-    let closed = set_tls(case, &json!({"mode": "managed"})).and_then(|()| check_closed(case, &new, &plain_url));
+    let closed = set_tls(case, &Value::Null).and_then(|()| check_closed(case, &new, &plain_url));
     // The steps after this case read over plain HTTP.
-    let reopened = set_tls(case, &Value::Null);
+    let reopened = set_tls(case, &json!({"keepPlainHttp": true}));
     let tls_reads = closed?;
     reopened?;
     Ok(format!(
