@@ -5612,8 +5612,7 @@ spec:
               tls:
                 description: |-
                   TLS on the client ports; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
-                  Setting it closes plain HTTP, unless `keepPlainHttp` is true. Default: plain HTTP on port 8080, and TLS with a
-                  `managed` certificate on port 8443.
+                  Default: TLS with a `managed` certificate on ports 8080 and 8443.
                 nullable: true
                 properties:
                   hosts:
@@ -5657,13 +5656,16 @@ spec:
                     type: object
                   keepPlainHttp:
                     description: |-
-                      Keeps plain HTTP on port 8080, and uses the certificate only on port 8443, while readers move to TLS. Default:
-                      false, so both ports use TLS.
+                      Serves plain HTTP on port 8080, so that tokens and values travel unencrypted there. Port 8443 always uses TLS.
+                      Default: false, unless `status.plainHttpByDefault` is true.
+                    nullable: true
                     type: boolean
                   mode:
+                    default: managed
                     description: |-
                       Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
-                      hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`.
+                      hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`. Default:
+                      `managed`.
                     enum:
                     - managed
                     - secret
@@ -5683,8 +5685,6 @@ spec:
                     required:
                     - name
                     type: object
-                required:
-                - mode
                 type: object
                 x-kubernetes-validations:
                 - message: tls.secretRef belongs to the mode secret, which needs it
@@ -5833,7 +5833,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               endpoint:
-                description: URL of the HTTP API for clients inside Kubernetes.
+                description: URL of the HTTP API on port 8080, for clients inside Kubernetes. Its scheme shows whether plain HTTP is open.
                 nullable: true
                 type: string
               governance:
@@ -5942,6 +5942,12 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              plainHttpByDefault:
+                description: |-
+                  Whether plain HTTP stays open while `spec.tls.keepPlainHttp` is omitted. True only for a cluster that had no
+                  `spec.tls` under a release before 0.10, until the port is closed.
+                nullable: true
+                type: boolean
               readyReplicas:
                 description: Number of ready pods.
                 format: int32
@@ -7597,7 +7603,7 @@ rules:
     verbs: [patch]
 ---
 # Source: confman/templates/roles.yaml
-# confman-view without logging in, so that the built-in view stays read-only.
+# The built-in view reads no Secrets, so it gets none of the kinds that hold values. Nor may it log in, which is a write.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -7607,11 +7613,12 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [confman.io]
-    resources: [confmanclusters, confignamespaces, configsets, publishrequests]
+    resources: [confmanclusters, confignamespaces]
     verbs: [get, list, watch]
 ---
 # Source: confman/templates/roles.yaml
-# The built-in edit and admin may log in, so that a namespace's admins hold every right of confman-view and can bind it.
+# The built-in edit and admin include view, and read Secrets anyway. They get the rest of confman-view, so that a namespace's admins
+# can bind it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -7620,6 +7627,9 @@ metadata:
     app.kubernetes.io/part-of: confman
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
+  - apiGroups: [confman.io]
+    resources: [configsets, publishrequests]
+    verbs: [get, list, watch]
   - apiGroups: [confman.io]
     resources: [confmanlogins]
     verbs: [create]

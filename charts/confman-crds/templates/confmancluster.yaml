@@ -1938,8 +1938,7 @@ spec:
               tls:
                 description: |-
                   TLS on the client ports; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
-                  Setting it closes plain HTTP, unless `keepPlainHttp` is true. Default: plain HTTP on port 8080, and TLS with a
-                  `managed` certificate on port 8443.
+                  Default: TLS with a `managed` certificate on ports 8080 and 8443.
                 nullable: true
                 properties:
                   hosts:
@@ -1983,13 +1982,16 @@ spec:
                     type: object
                   keepPlainHttp:
                     description: |-
-                      Keeps plain HTTP on port 8080, and uses the certificate only on port 8443, while readers move to TLS. Default:
-                      false, so both ports use TLS.
+                      Serves plain HTTP on port 8080, so that tokens and values travel unencrypted there. Port 8443 always uses TLS.
+                      Default: false, unless `status.plainHttpByDefault` is true.
+                    nullable: true
                     type: boolean
                   mode:
+                    default: managed
                     description: |-
                       Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
-                      hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`.
+                      hours. `secret`: you provide it in `secretRef`. `certManager`: cert-manager issues it from `issuerRef`. Default:
+                      `managed`.
                     enum:
                     - managed
                     - secret
@@ -2009,8 +2011,6 @@ spec:
                     required:
                     - name
                     type: object
-                required:
-                - mode
                 type: object
                 x-kubernetes-validations:
                 - message: tls.secretRef belongs to the mode secret, which needs it
@@ -2159,7 +2159,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               endpoint:
-                description: URL of the HTTP API for clients inside Kubernetes.
+                description: URL of the HTTP API on port 8080, for clients inside Kubernetes. Its scheme shows whether plain HTTP is open.
                 nullable: true
                 type: string
               governance:
@@ -2268,6 +2268,12 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              plainHttpByDefault:
+                description: |-
+                  Whether plain HTTP stays open while `spec.tls.keepPlainHttp` is omitted. True only for a cluster that had no
+                  `spec.tls` under a release before 0.10, until the port is closed.
+                nullable: true
+                type: boolean
               readyReplicas:
                 description: Number of ready pods.
                 format: int32
