@@ -5657,8 +5657,7 @@ spec:
                   keepPlainHttp:
                     description: |-
                       Serves plain HTTP on port 8080, so that tokens and values travel unencrypted there. Port 8443 always uses TLS.
-                      Default: false, unless `status.plainHttpByDefault` is true.
-                    nullable: true
+                      Default: false.
                     type: boolean
                   mode:
                     default: managed
@@ -5944,8 +5943,8 @@ spec:
                 type: integer
               plainHttpByDefault:
                 description: |-
-                  Whether plain HTTP stays open while `spec.tls.keepPlainHttp` is omitted. True only for a cluster that had no
-                  `spec.tls` under a release before 0.10, until the port is closed.
+                  Whether plain HTTP stays open while `spec.tls` is omitted. True only for a cluster that had no `spec.tls` under a
+                  release before 0.10, until that is set.
                 nullable: true
                 type: boolean
               readyReplicas:

@@ -369,8 +369,8 @@ pub struct ConfmanClusterStatus {
     /// URL of the HTTP API on port 8080, for clients inside Kubernetes. Its scheme shows whether plain HTTP is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
-    /// Whether plain HTTP stays open while `spec.tls.keepPlainHttp` is omitted. True only for a cluster that had no
-    /// `spec.tls` under a release before 0.10, until the port is closed.
+    /// Whether plain HTTP stays open while `spec.tls` is omitted. True only for a cluster that had no `spec.tls` under a
+    /// release before 0.10, until that is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain_http_by_default: Option<bool>,
     /// URL of the HTTP API on port 8443, which always uses TLS. Set once every node serves that port.

@@ -50,9 +50,9 @@ pub struct Tls {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub include_service_names: Option<bool>,
     /// Serves plain HTTP on port 8080, so that tokens and values travel unencrypted there. Port 8443 always uses TLS.
-    /// Default: false, unless `status.plainHttpByDefault` is true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub keep_plain_http: Option<bool>,
+    /// Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keep_plain_http: bool,
 }
 
 /// The source of the certificate that nodes serve to clients.

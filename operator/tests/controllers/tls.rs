@@ -171,10 +171,9 @@ async fn upgraded_cluster_keeps_plain_http_and_its_pods_until_the_port_is_closed
     world.restart_operator().await;
     let is_recorded = |cluster: &ConfmanCluster| json!(cluster.status)["plainHttpByDefault"] == true;
     clusters.wait_until(CLUSTER, "the port is kept", is_recorded).await;
-    set_tls(&world, json!({"hosts": ["config.example.com"]}), true).await;
     assert_eq!(template().await, before);
 
-    set_tls(&world, json!({"keepPlainHttp": false}), false).await;
+    set_tls(&world, json!({"mode": "managed"}), false).await;
     let closed = template().await;
     assert_ne!(closed, before);
     set_tls(&world, Value::Null, false).await;

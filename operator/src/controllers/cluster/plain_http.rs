@@ -1,9 +1,9 @@
-//! Decides whether port 8080 serves plain HTTP in a cluster that omits `spec.tls.keepPlainHttp`.
+//! Decides whether port 8080 serves plain HTTP in a cluster that omits `spec.tls`.
 //!
 //! It does not, unless the cluster has that port open from a release in which this was the default. Such a cluster keeps
-//! the port until it is closed once. As with the image, the status records this, and the spec is never mutated.
+//! the port until it sets `spec.tls`. As with the image, the status records this, and the spec is never mutated.
 
-use confman_crds::{ConfmanCluster, ConfmanClusterSpec, ConfmanClusterStatus};
+use confman_crds::{ConfmanCluster, ConfmanClusterSpec, ConfmanClusterStatus, Tls};
 use k8s_openapi::api::apps::v1::StatefulSet;
 
 use super::model::Observed;
@@ -15,8 +15,8 @@ use crate::names::{self, ClusterNames};
 pub(super) fn is_default(cluster: &ConfmanCluster, set: Option<&StatefulSet>) -> bool {
     let status = cluster.status.as_ref();
     let recorded = status.and_then(|status| status.plain_http_by_default);
-    // Without a record, the cluster is new or an earlier release ran it. There, any `spec.tls` was a choice about the port.
-    let has_old_default = recorded.unwrap_or(cluster.spec.tls.is_none());
+    // Without a record, the cluster is new or an earlier release ran it.
+    let has_old_default = cluster.spec.tls.is_none() && recorded.unwrap_or(true);
     // The status stands in while the `StatefulSet` is being recreated.
     let is_open = set.and_then(|set| is_in_template(cluster, set));
     has_old_default && is_open.unwrap_or_else(|| status.is_some_and(ConfmanClusterStatus::serves_plain_http))
@@ -27,13 +27,15 @@ fn is_in_template(cluster: &ConfmanCluster, set: &StatefulSet) -> Option<bool> {
     let pod = set.spec.as_ref()?.template.spec.as_ref()?;
     names::incarnation_number(&cluster_id_from_pod(pod)?, &names::original_uid(cluster))?;
     let deployed = tls::from_pod_spec(pod, &ClusterNames::for_cluster(cluster));
-    Some(deployed.is_none_or(|tls| tls.keep_plain_http == Some(true)))
+    Some(deployed.is_none_or(|tls| tls.keep_plain_http))
 }
 
-/// Fills in `spec.tls`. A closed port is left unset rather than false, as in the settings digest of existing pods.
+/// Fills in an omitted `spec.tls`.
 pub(super) fn resolve(spec: &mut ConfmanClusterSpec, is_default: bool) {
-    let tls = spec.tls.get_or_insert_default();
-    tls.keep_plain_http = tls.keep_plain_http.unwrap_or(is_default).then_some(true);
+    spec.tls.get_or_insert_with(|| Tls {
+        keep_plain_http: is_default,
+        ..Tls::default()
+    });
 }
 
 /// Records the port only once the `StatefulSet` has it, which a paused or stalled cluster delays.
@@ -101,7 +103,7 @@ mod tests {
             ("upgraded while it was to be closed", &hosts, &old, Some(&open), false),
             ("status lost", &none, &none, Some(&recovered), true),
             ("StatefulSet recreated", &none, &kept, None, true),
-            ("another field set", &hosts, &kept, Some(&open), true),
+            ("another field set", &hosts, &kept, Some(&open), false),
             ("closed", &close, &kept, Some(&open), false),
             ("closed earlier", &none, &kept, Some(&closed), false),
         ] {

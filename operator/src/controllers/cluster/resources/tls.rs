@@ -31,7 +31,7 @@ pub(crate) static WITH_PLAIN_HTTP: Tls = Tls {
     issuer_ref: None,
     hosts: Vec::new(),
     include_service_names: None,
-    keep_plain_http: Some(true),
+    keep_plain_http: true,
 };
 
 pub(super) fn in_effect(cluster: &ConfmanCluster) -> &Tls {
@@ -40,11 +40,11 @@ pub(super) fn in_effect(cluster: &ConfmanCluster) -> &Tls {
 
 /// Whether the first port of the resolved `cluster` serves plain HTTP rather than TLS.
 pub(crate) fn serves_plain_http(cluster: &ConfmanCluster) -> bool {
-    in_effect(cluster).keep_plain_http == Some(true)
+    in_effect(cluster).keep_plain_http
 }
 
 pub(super) fn volume_name(tls: &Tls) -> &'static str {
-    if tls.keep_plain_http == Some(true) {
+    if tls.keep_plain_http {
         SECOND_PORT_VOLUME
     } else {
         BOTH_PORTS_VOLUME
@@ -181,7 +181,7 @@ pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> 
         issuer_ref: None,
         hosts: Vec::new(),
         include_service_names: None,
-        keep_plain_http: (volume.name == SECOND_PORT_VOLUME).then_some(true),
+        keep_plain_http: volume.name == SECOND_PORT_VOLUME,
     })
 }
 
