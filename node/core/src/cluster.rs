@@ -97,7 +97,7 @@ impl ClusterGovernance {
 
 pub const FIRST_VERSION: u16 = 1;
 /// The cluster version of this release.
-pub const NEWEST_VERSION: u16 = 9;
+pub const NEWEST_VERSION: u16 = 10;
 
 const fn first_version() -> u16 {
     FIRST_VERSION

@@ -135,6 +135,14 @@ pub enum Feature {
     InheritedNames,
     /// In a schema's regular expressions, what JavaScript reads as a plain character is one, such as `\<`.
     JavaScriptPatterns,
+    /// Reading a secret needs the role `secretReader`, or for a machine `viewer`.
+    SecretReaders,
+    /// Deleting a `ConfigNamespace` ends the roles and webhooks that it declared.
+    EndedGrants,
+    /// Only a rule makes a client certificate a person, and clusters from before 0.3 get today's defaults.
+    OnlyPeopleApprove,
+    /// Retention removes every copy of a value.
+    RetainedCopies,
 }
 
 impl Feature {
@@ -196,6 +204,8 @@ impl Feature {
             | Self::Namesakes
             | Self::InheritedNames
             | Self::JavaScriptPatterns => 9,
+
+            Self::SecretReaders | Self::EndedGrants | Self::OnlyPeopleApprove | Self::RetainedCopies => 10,
         }
     }
 
