@@ -264,7 +264,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
         }
     }
     let view = result.request.as_ref();
-    // The object is deleted if it holds something erased. The result is true if that must wait.
+    // The object is deleted if it holds something that was erased or has expired. The result is true if that must wait.
     if let Some(view) = view
         && Box::pin(erased::delete_or_postpone(summary, &observed.object, view, context)).await?
     {

@@ -147,6 +147,31 @@ async fn applying_manifests_again_after_an_erasure_publishes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn retention_deletes_the_request_whose_version_it_has_removed() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line} --context bob"));
+    let [pasted, previous, _] = [SECRET, "previous", "live"].map(|value| {
+        let name = request_name(&terminal.capture(&format!("kubectl confman submit payments/db {value}")));
+        assert_shows(&confirm(&format!("approve {name}")), 0, &["published"]);
+        name
+    });
+
+    let patch = serde_json::json!({"spec": {"historyRetention": {"versions": 2, "days": 0}}});
+    let patch = format!("kubectl --context platform patch confignamespace/payments --type merge --patch '{patch}'");
+    assert_shows(&terminal.capture(&patch), 0, &[]);
+    eventually("the retention is approved", async || {
+        let (screen, code) = confirm("approve namespace/payments");
+        ensure(code == Some(0), screen)
+    })
+    .await;
+
+    let requests = cluster.world.api::<PublishRequest>("admin").await;
+    requests.wait_gone(&pasted).await;
+    requests.must_get(&previous).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn config_set_with_erased_value_is_not_resubmitted() {
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();

@@ -93,7 +93,7 @@ pub(crate) fn is_outdated(request: &RequestSummary, stored: &PublishRequestStatu
     status::copy_from_view(view, &mut current);
     // The summary does not show whether the object was applied, so a reconcile decides about an untracked one.
     let is_tracked = request.spec.config_set_ref.is_none() && request.is_managed_by_deploy_tool();
-    let may_be_deleted = !is_tracked && erased::has_erased_part(view);
+    let may_be_deleted = !is_tracked && erased::has_removed_part(view);
     current != *stored || may_be_deleted || erased::has_outdated_comment(stored, view)
 }
 

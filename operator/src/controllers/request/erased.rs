@@ -2,7 +2,8 @@
 //! cannot be rewritten like the rest of its status.
 //!
 //! An *erasure* removes a value, a reason or a comment from the nodes' history, such as a password that was published
-//! by mistake. The Kubernetes object would still hold that text, so the whole object has to go.
+//! by mistake. The Kubernetes object would still hold that text, so the whole object has to go. The same holds for a
+//! value that retention has removed.
 
 use confman_api::internal::{PublishRequestView, RequestState};
 use confman_crds::{ConfigSet, PublishRequest, PublishRequestStatus};
@@ -22,7 +23,12 @@ pub(super) fn has_erased_value(view: &PublishRequestView) -> bool {
         .is_some_and(|erasure| !erasure.expired && !erasure.erased_keys.is_empty())
 }
 
-pub(super) fn has_erased_part(view: &PublishRequestView) -> bool {
+/// Whether an erasure or retention has removed something that the request's object still holds.
+pub(super) fn has_removed_part(view: &PublishRequestView) -> bool {
+    has_erased_part(view) || view.erasure.as_ref().is_some_and(|erasure| erasure.expired)
+}
+
+fn has_erased_part(view: &PublishRequestView) -> bool {
     has_erased_value(view) || has_erased_reason(view) || has_erased_review(view)
 }
 
@@ -41,19 +47,21 @@ fn has_erased_review(view: &PublishRequestView) -> bool {
     view.review.iter().any(|review| review.comment_erased == Some(true))
 }
 
-/// Deletes `object` if it holds something erased, unless its manifest must go first. Returns true if that has to wait.
+/// Deletes `object` if it holds something removed, unless its manifest must go first. Returns true if an erasure has to
+/// wait for that. Retention is in no hurry, and is left to the daily check of finished requests.
 pub(super) async fn delete_or_postpone(
     summary: &RequestSummary,
     object: &PublishRequest,
     view: &PublishRequestView,
     context: &Context,
 ) -> Result<bool, Error> {
-    if !view.state.is_final() || !has_erased_part(view) {
+    if !view.state.is_final() || !has_removed_part(view) {
         return Ok(false);
     }
+    let is_erased = has_erased_part(view);
     // The rules below read the outcome from the stored status.
     if !summary.is_final() {
-        return Ok(true);
+        return Ok(is_erased);
     }
     if outlasts_erasure(object) {
         return Ok(false);
@@ -61,7 +69,7 @@ pub(super) async fn delete_or_postpone(
     // An undo is written to the object, and a rollout reports to it.
     let is_active = summary.status.is_delivering || summary.is_undoable(jiff::Timestamp::now());
     if is_active && !has_erased_value(view) {
-        return Ok(true);
+        return Ok(is_erased);
     }
 
     let namespace = summary.namespace().unwrap_or_default();
@@ -69,9 +77,10 @@ pub(super) async fn delete_or_postpone(
         let sets = context.namespaced_api::<ConfigSet>(&namespace);
         let set = sets.get_opt(&set_ref.name).await;
         let set = set.map_err(Error::kubernetes("read the ConfigSet"))?;
-        let is_in_spec = has_erased_value(view) || has_erased_reason(view);
+        // Of all that can be removed, only a review's comment is not in the spec.
+        let is_in_spec = !is_erased || has_erased_value(view) || has_erased_reason(view);
         if set.is_some_and(|set| is_needed_by(&set, summary, is_in_spec)) {
-            return Ok(true);
+            return Ok(is_erased);
         }
     }
 
