@@ -56,7 +56,7 @@ test("editing a freeze, retention or webhook keeps unknown members", () => {
   const freeze = { reason: "old", except: ["flags.*"] };
   expect(freezeOf({ from: "", until: "", reason: "" }, freeze)).toEqual({ except: ["flags.*"] });
   const retention = { versions: 2, days: 1, legalHold: true };
-  expect(retentionOf({ versions: "9", days: "1", allCopies: false }, retention)).toEqual({ ...retention, versions: 9 });
+  expect(retentionOf({ versions: "9", days: "1" }, retention)).toEqual({ ...retention, versions: 9 });
   const webhook = { name: "a", url: "https://example.com", secret: "s", format: "irc", recursive: true, retries: 3 };
   expect(webhookOf({ ...webhook, values: "true", isNew: false })).toEqual({ ...webhook, values: true });
 });

@@ -18,7 +18,6 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
   const retention = {
     versions: String(governance.historyRetention?.versions ?? ""),
     days: String(governance.historyRetention?.days ?? ""),
-    allCopies: governance.historyRetention?.allCopies ?? false,
   };
   const [, navigate] = useLocation();
   const remove = useSingleMutation({
@@ -90,11 +89,7 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
                 {...text("days")}
               />
             </div>
-            <Checkbox
-              label="Apply retention to all copies"
-              description={`Every hour, and also to deleted keys and closed requests. Keeping less ${looseningEffect}.`}
-              {...check("allCopies")}
-            />
+            <p>Retention also covers deleted keys and closed requests. Keeping less {looseningEffect}.</p>
           </>
         )}
       </SettingsForm>

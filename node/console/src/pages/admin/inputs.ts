@@ -139,11 +139,11 @@ export function freezeOf(
 
 /** Empty limits are inherited. */
 export function retentionOf(
-  { versions, days, allCopies }: { versions: string; days: string; allCopies: boolean },
+  { versions, days }: { versions: string; days: string },
   stored?: Schemas["HistoryRetention"] | null,
 ): Schemas["HistoryRetention"] | null {
-  if (!versions && !days && !allCopies) return null;
-  return { ...stored, versions: Number(versions), days: Number(days), allCopies: allCopies || undefined };
+  if (!versions && !days) return null;
+  return { ...stored, versions: Number(versions), days: Number(days) };
 }
 
 /** A copy of the stored webhook, with what the form needs. */
