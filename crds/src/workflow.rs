@@ -320,9 +320,8 @@ pub struct HistoryRetention {
     /// Minimum number of days to retain a version.
     #[garde(range(min = 0, max = 36_500))]
     pub days: i32,
-    /// Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
-    /// requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-    /// Default: false, which applies the limits only when a key is published.
+    /// Whether the limits also apply every hour, and to deleted keys, deleted namespaces and closed requests. The nodes
+    /// set it whenever the limits are set or edited, so send it only to extend older retention, which needs approval.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[garde(skip)]
     pub all_copies: bool,

@@ -16,7 +16,7 @@ use super::http::ensure_success;
 use super::namespaces::{REVIEWED_NAMESPACE, send_expecting};
 use super::options::MAX_OPERATIONS;
 use super::pages::median;
-use super::publish::{PublishClient, PublishResponse};
+use super::publish::PublishClient;
 use super::report;
 use crate::harness::http::{Connection, get, post};
 use crate::harness::nodes::{LocalNodes, Options};
@@ -191,26 +191,15 @@ impl History {
 
 /// Creates the namespace with retention on, and opens the requests that wait in the inbox.
 async fn create_namespace(address: &str, issuer: &TokenIssuer) -> anyhow::Result<()> {
-    let [author, reviewer] = [AUTHOR, REVIEWER].map(|name| format!("authorization: Bearer {}", issuer.token(name)));
+    let author = format!("authorization: Bearer {}", issuer.token(AUTHOR));
     let governance = json!({
         "inherit": true,
         "workflow": { "requireApproval": true, "minApprovers": 1 },
-        "historyRetention": { "versions": 10, "days": 0, "allCopies": true },
+        "historyRetention": { "versions": 10, "days": 0 },
     });
     let body = json!({ "path": REVIEWED_NAMESPACE, "settings": { "governance": governance } });
     let mut connection = Connection::open(address).await?;
-    let pending: Value = send_expecting(&mut connection, &post("/api/v1/namespaces", &author, &body), 202).await?;
-    let id = pending["requestId"].as_str().context("no request for the retention")?;
-    let path = format!("/api/v1/publish-requests/{id}");
-    let read = format!("GET {path} HTTP/1.1\r\nhost: confman\r\n{reviewer}\r\n\r\n");
-    let request: PublishResponse = send_expecting(&mut connection, &read, 200).await?;
-    let approval = post(
-        &format!("{path}/approve"),
-        &reviewer,
-        &json!({ "digest": request.digest }),
-    );
-    let approved: Value = send_expecting(&mut connection, &approval, 200).await?;
-    anyhow::ensure!(approved["state"] == "Published", "retention is not on: {approved}");
+    send_expecting::<Value>(&mut connection, &post("/api/v1/namespaces", &author, &body), 201).await?;
     for number in 0..OPEN_REQUESTS {
         let body = json!({ "namespace": REVIEWED_NAMESPACE, "key": format!("open-{number}"), "text": "waiting" });
         send_expecting::<Value>(&mut connection, &post("/api/v1/publish-requests", &author, &body), 201).await?;

@@ -141,7 +141,8 @@ pub enum Feature {
     EndedGrants,
     /// Only a rule makes a client certificate a person, and clusters from before 0.3 get today's defaults.
     OnlyPeopleApprove,
-    /// Retention removes every copy of a value.
+    /// Retention that is set or edited removes every copy of a value. A new namespace needs approval for it only if there
+    /// is history to remove.
     RetainedCopies,
 }
 

@@ -367,6 +367,10 @@ impl StateView for MemoryState {
         Ok(self.content_revisions.get(path).copied().unwrap_or(0))
     }
 
+    fn was_used_below(&self, path: &NamespacePath) -> Result<bool, Infallible> {
+        Ok(self.content_revisions.keys().any(|used| used.is_below(path)))
+    }
+
     fn comments(&self, id: &RequestId) -> Result<Vec<Comment>, Infallible> {
         Ok(self.comments.get(id).cloned().unwrap_or_default())
     }

@@ -61,9 +61,8 @@ pub struct HistoryRetention {
     pub versions: u32,
     /// Minimum number of days to keep a version.
     pub days: u32,
-    /// Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
-    /// requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-    /// Default: false, which applies the limits only when a key is published.
+    /// Whether the limits also apply every hour, and to deleted keys, deleted namespaces and closed requests. The nodes
+    /// set it whenever the limits are set or edited, so send it only to extend older retention, which needs approval.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all_copies: bool,
 }
@@ -71,6 +70,13 @@ pub struct HistoryRetention {
 impl HistoryRetention {
     /// The lowest allowed value of `versions`: the live version and the one before it are always kept.
     pub(crate) const MIN_VERSIONS: u32 = 2;
+
+    pub(crate) const fn for_all_copies(self) -> Self {
+        Self {
+            all_copies: true,
+            ..self
+        }
+    }
 
     /// The minimum cluster version that supports the fields in use.
     pub(crate) const fn min_cluster_version(self) -> u16 {
@@ -226,6 +232,19 @@ impl NamespaceSettings {
             workflow.omitted = OmittedFields::None;
         }
         self
+    }
+
+    /// These settings with their retention applied to all copies, or `None` if that changes nothing.
+    pub(crate) fn with_all_copies(&self) -> Option<Self> {
+        let retention = self.governance.history_retention.filter(|it| !it.all_copies)?;
+        let mut settings = self.clone();
+        settings.governance.history_retention = Some(retention.for_all_copies());
+        Some(settings)
+    }
+
+    /// Whether the nodes store these settings for `declared`, to which they may add `historyRetention.allCopies`.
+    pub fn is_stored_form_of(&self, declared: &Self) -> bool {
+        self == declared || declared.with_all_copies().as_ref() == Some(self)
     }
 
     /// The rules of the namespace's rollouts and watch.

@@ -135,6 +135,8 @@ pub trait StateView {
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Self::Error>;
     /// Log index of the last change to a value or a `final` flag in the namespace; 0 before the first.
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
+    /// Returns whether a namespace below `path`, which is not `/`, has had a value or has been deleted.
+    fn was_used_below(&self, path: &NamespacePath) -> Result<bool, Self::Error>;
     fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Draft>, Self::Error>;
     fn schema(&self, reference: &SchemaReference) -> Result<Option<StoredSchema>, Self::Error>;
     /// Every stored revision, ordered by path and number.

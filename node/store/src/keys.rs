@@ -236,6 +236,11 @@ pub fn content_revision_key(path: &NamespacePath) -> Vec<u8> {
     Key::new(CONTENT_REVISIONS_PREFIX).push_str(path.as_str()).build()
 }
 
+/// Key prefix of the content revisions of the namespaces below `path`, which is not `/`.
+pub(crate) fn content_revisions_below_prefix(path: &NamespacePath) -> Vec<u8> {
+    Key(content_revision_key(path)).push_str("/").build()
+}
+
 /// Key prefix of the drafts in `namespace`.
 pub(crate) fn drafts_prefix(namespace: &NamespacePath) -> Vec<u8> {
     Key::new(DRAFTS_PREFIX).push_segment(namespace.as_str()).build()

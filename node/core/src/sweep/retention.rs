@@ -4,6 +4,8 @@
 //! still needed. With `allCopies`, the leader also sweeps the stored rows, and removes the copies of old values from
 //! closed requests and from the responses that are kept for idempotency keys. `corrected_time` is a stored time,
 //! adjusted for any later reset of the log's clock.
+//!
+//! Only retention from before cluster version 10 can lack `allCopies`.
 
 use std::collections::BTreeSet;
 

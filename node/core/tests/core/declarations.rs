@@ -3,7 +3,7 @@
 use confman_core::access::Role;
 use confman_core::cluster::NEWEST_VERSION;
 use confman_core::digest::Digest;
-use confman_core::namespace::SchemaBinding;
+use confman_core::namespace::{Governance, HistoryRetention, NamespaceSettings, SchemaBinding};
 use confman_core::proposal::{Command, DeclareNamespace};
 use confman_core::state::Change;
 use confman_testing::builders::{KEY, claim, declare_namespace, result_label, seconds, settings, sign, workflow};
@@ -103,4 +103,22 @@ fn declaring_an_old_schema_again_does_not_bind_it_again() {
         assert_eq!(namespace.settings.governance.workflow, governance.workflow);
         assert_eq!(namespace.schema_bound_at.0, bound_at, "{path}");
     }
+}
+
+#[test]
+fn stored_settings_may_only_add_all_copies_to_the_declared_retention() {
+    let retaining = |versions, all_copies| {
+        NamespaceSettings::from_governance(Governance {
+            history_retention: Some(HistoryRetention {
+                versions,
+                days: 0,
+                all_copies,
+            }),
+            ..Governance::inherited()
+        })
+    };
+    assert!(retaining(2, false).is_stored_form_of(&retaining(2, false)));
+    assert!(retaining(2, true).is_stored_form_of(&retaining(2, false)));
+    assert!(!retaining(2, false).is_stored_form_of(&retaining(2, true)));
+    assert!(!retaining(3, true).is_stored_form_of(&retaining(2, false)));
 }

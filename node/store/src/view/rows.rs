@@ -262,6 +262,11 @@ impl<R: RowSource> StateView for View<R> {
         Ok(revision.map_or(0, |revision| revision.0))
     }
 
+    fn was_used_below(&self, path: &NamespacePath) -> Result<bool, ReadError> {
+        let prefix = keys::content_revisions_below_prefix(path);
+        Ok(!self.0.list_row_keys(Family::State, &prefix, 1)?.is_empty())
+    }
+
     fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Draft>, ReadError> {
         self.0.get_record(Family::State, &keys::draft_key(namespace, key))
     }

@@ -66,6 +66,6 @@ fn only_redescribes(command: &DeclareNamespace, view: &ClusterView) -> bool {
         let mut redescribed = declared.settings.clone();
         redescribed.description.clone_from(&command.settings.description);
         redescribed.display_name.clone_from(&command.settings.display_name);
-        redescribed == command.settings
+        redescribed.is_stored_form_of(&command.settings)
     })
 }

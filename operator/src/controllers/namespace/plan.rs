@@ -37,7 +37,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     let is_up_to_date = |declared: &&Declared| {
         declared.path == command.path
             && declared.claim.as_ref() == Some(&command.claim)
-            && declared.settings == command.settings
+            && declared.settings.is_stored_form_of(&command.settings)
             && declared.governance_stamp == Some(stamp)
     };
     match namespaces.iter().find(is_up_to_date) {

@@ -95,7 +95,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let cuts_off_readers = !governance.inherit
         && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
-    let is_looser = shortens_all_copies(governance, ancestors) || has_looser_workflow;
+    let is_looser = shortens_all_copies(context, desired, ancestors)? || has_looser_workflow;
     // In these cases every loosening of the inherited settings waits for approval. Otherwise only some roles,
     // `workflow.pullRequests` and accepted deploys do. `reason` is set if anything waits.
     let causes = [
@@ -195,10 +195,22 @@ fn has_looser_workflow<V: StateView>(
 }
 
 /// Whether a new namespace keeps less than it would inherit, with `allCopies`. That reaches the history of deleted
-/// namespaces below it, even if its own path was never used.
-fn shortens_all_copies(governance: &Governance, ancestors: &Lineage) -> bool {
-    let own = governance.history_retention.filter(|own| own.all_copies);
-    rules::retention_loosening(effective_retention(iter_lineage(ancestors)), own).is_some()
+/// namespaces below it, even if its own path was never used. From cluster version 10, it counts only if there is any.
+fn shortens_all_copies<V: StateView>(
+    context: &Context<'_, V>,
+    desired: &DesiredNamespace<'_>,
+    ancestors: &Lineage,
+) -> ApplyResult<bool, V> {
+    let own = desired
+        .settings
+        .governance
+        .history_retention
+        .filter(|own| own.all_copies);
+    let is_shorter = rules::retention_loosening(effective_retention(iter_lineage(ancestors)), own).is_some();
+    if !is_shorter || !context.has(Feature::RetainedCopies) {
+        return Ok(is_shorter);
+    }
+    context.view.was_used_below(desired.path).map_err(ApplyError::Storage)
 }
 
 /// Removes from the new `namespace` the settings that need approval, and returns whether there were any.

@@ -7,7 +7,7 @@ mod workflow;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use self::retention::{check_retention, retention_loosening};
+pub(crate) use self::retention::{check_retention, extend_retention, retention_loosening};
 use self::roles::role_loosenings;
 pub(crate) use self::roles::{
     check_new_approver_rules, check_root_admins, has_person, root_admins_loosening, strongest_role_by_subject,

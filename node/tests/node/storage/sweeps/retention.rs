@@ -1,4 +1,4 @@
-//! Tests that `historyRetention` reaches every copy of a value with `allCopies`, and only then.
+//! Tests that `historyRetention` reaches every copy of a value in its namespace, and no other.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ async fn bury(admins: &Admins, root: &str, key: &str, secret: &str) -> Value {
     request
 }
 
-/// Leaves the markers in `root`, which keeps two versions. Returns the requests that have the first three.
+/// Leaves the markers in `root`. Returns the requests that have the first three.
 async fn fill(admins: &Admins, root: &str) -> [Value; 3] {
     let [dropped, idle, rejected, orphaned] = markers(root);
     let child = format!("{root}/gone");
@@ -37,8 +37,6 @@ async fn fill(admins: &Admins, root: &str) -> [Value; 3] {
     let deleted = admins.ada.delete(&format!("/namespaces{child}")).await;
     admins.settle(deleted).await;
 
-    let retention = json!({"historyRetention": {"versions": 2, "days": 0}});
-    admins.govern(root, retention).await;
     let dropped = bury(admins, root, "pw", &dropped).await;
     let rejected = admins.submit(root, json!({"key": "pw", "value": rejected})).await;
     admins.bob.decide(&rejected, "reject").await.assert_status(200);
@@ -49,8 +47,8 @@ async fn versions(api: &ApiClient, path: &str) -> Vec<Value> {
     api.get(&format!("/history{path}")).await.item_fields("version")
 }
 
-async fn assert_only_publishing_has_pruned(api: &ApiClient, root: &str, requests: &[Value; 3]) {
-    assert_eq!(versions(api, &format!("{root}/pw")).await, [4, 3]);
+async fn assert_all_is_kept(api: &ApiClient, root: &str, requests: &[Value; 3]) {
+    assert_eq!(versions(api, &format!("{root}/pw")).await, [4, 3, 2, 1]);
     assert_eq!(versions(api, &format!("{root}/idle")).await, [4, 3, 2, 1]);
     for (request, marker) in requests.iter().zip(markers(root)) {
         assert_eq!(api.get(&request_path(request)).await.json()["value"], marker);
@@ -58,25 +56,25 @@ async fn assert_only_publishing_has_pruned(api: &ApiClient, root: &str, requests
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn retention_removes_every_copy_only_with_all_copies() {
+async fn retention_removes_every_copy() {
     let (mut cluster, tokens) = start(Settings::nodes(1)).await;
     let admins = Admins::new(&cluster, &tokens, 0);
     let ada = &admins.ada;
     let kept = fill(&admins, "/kept").await;
     let swept = fill(&admins, "/swept").await;
     let open = admins.submit("/swept", json!({"key": "new", "value": "open"})).await;
-    assert_only_publishing_has_pruned(ada, "/swept", &swept).await;
+    assert_all_is_kept(ada, "/swept", &swept).await;
     ada.request(Method::POST, "/admin/snapshot").await.assert_status(200);
     for marker in markers("/swept") {
         wait_stored(&cluster.data_dir(0).join("state"), "sst", &marker).await;
     }
 
-    let governance = json!({"historyRetention": {"versions": 2, "days": 0, "allCopies": true}});
-    let opt_in = ada.put("/namespaces/swept", json!({"governance": governance})).await;
-    admins.approve(&admins.pending(&opt_in).await).await;
+    let governance = json!({"historyRetention": {"versions": 2, "days": 0}});
+    let limited = ada.put("/namespaces/swept", json!({"governance": governance})).await;
+    admins.approve(&admins.pending(&limited).await).await;
     wait_gone(&cluster, &markers("/swept")).await;
 
-    assert_only_publishing_has_pruned(ada, "/kept", &kept).await;
+    assert_all_is_kept(ada, "/kept", &kept).await;
     for (request, key) in swept.iter().zip(["pw", "idle", "pw"]) {
         let found = ada.get(&request_path(request)).await.json();
         assert_eq!(found["erasure"]["erasedKeys"], json!([key]), "{found}");
@@ -94,4 +92,17 @@ async fn retention_removes_every_copy_only_with_all_copies() {
     let decoded = Decoded::volume(&cluster, 0).await;
     assert_eq!(markers("/kept").map(|it| decoded.has(&it)), [true; 4]);
     assert_eq!(markers("/swept").map(|it| decoded.has(&it)), [false; 4]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_namespace_needs_approval_for_retention_only_above_a_deleted_one() {
+    let (cluster, tokens) = start(Settings::nodes(1)).await;
+    let admins = Admins::new(&cluster, &tokens, 0);
+    admins.govern("/shop/gone", json!({})).await;
+    admins.settle(admins.ada.delete("/namespaces/shop/gone").await).await;
+
+    let body = json!({"governance": {"historyRetention": {"versions": 2, "days": 0}}});
+    for (path, status) in [("/namespaces/sho", 200), ("/namespaces/shop", 202)] {
+        admins.ada.put(path, body.clone()).await.assert_status(status);
+    }
 }

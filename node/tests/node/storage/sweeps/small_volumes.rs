@@ -149,7 +149,7 @@ impl Site {
                 self.admins.reencrypt("/app").await;
             }
             Maintenance::Retention => {
-                let retention = json!({"historyRetention": {"versions": 2, "days": 0, "allCopies": true}});
+                let retention = json!({"historyRetention": {"versions": 2, "days": 0}});
                 self.admins.govern("/app", retention).await;
             }
         }

@@ -92,7 +92,7 @@ fn is_filling(disk: &DiskView) -> bool {
 /// Suggests retention only if it would shrink the largest table.
 fn remedy(tables: &[(&str, u64)]) -> String {
     let retention = match tables.first() {
-        Some(("versions" | "requests", _)) => ", or set historyRetention with allCopies: true",
+        Some(("versions" | "requests", _)) => ", or set or shorten historyRetention",
         Some(_) | None => "",
     };
     format!("raise spec.storage.size{retention}; see docs/operations/scaling.md#what-grows")
@@ -138,7 +138,7 @@ mod tests {
             assert_eq!(found[1]["status"], "warning", "{found}");
             let fix = found[1]["fix"].as_str().expect("a fix");
             assert!(fix.contains("spec.storage.size"), "{fix}");
-            assert_eq!(fix.contains("allCopies"), suggests_retention, "{fix}");
+            assert_eq!(fix.contains("historyRetention"), suggests_retention, "{fix}");
         }
     }
 }

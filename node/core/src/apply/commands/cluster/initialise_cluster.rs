@@ -14,7 +14,7 @@ use crate::cluster::{ClusterRecord, FIRST_VERSION};
 use crate::cluster_version::{BindingVersion, Feature};
 use crate::ids::NamespacePath;
 use crate::log_time::TimeResets;
-use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, Workflow};
+use crate::namespace::{ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, Workflow};
 use crate::outcome::{Outcome, Rejection};
 use crate::ownership::{are_two_people, find_namesakes, find_unstable_owner};
 use crate::principal::Principal;
@@ -115,13 +115,17 @@ fn root_namespace<V: StateView>(
     workflow: Workflow,
 ) -> ConfigNamespace {
     let admins = command.root_admins.iter().cloned().collect();
+    let mut history_retention = command.history_retention;
+    if Feature::RetainedCopies.is_in(command.starting_cluster_version()) {
+        history_retention = history_retention.map(HistoryRetention::for_all_copies);
+    }
     ConfigNamespace {
         path: NamespacePath::root(),
         claim: None,
         settings: NamespaceSettings::from_governance(Governance {
             roles: BTreeMap::from([(Role::Admin, admins)]),
             workflow: Some(workflow),
-            history_retention: command.history_retention,
+            history_retention,
             ..Governance::inherited()
         }),
         governance_stamp: None,

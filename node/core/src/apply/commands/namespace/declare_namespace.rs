@@ -17,7 +17,7 @@ use crate::apply::governance::change::{self, DesiredNamespace};
 use crate::apply::governance::creation::create_namespace;
 use crate::apply::governance::delegation::check_may_declare;
 use crate::apply::governance::request::{builds_on_request, pending_outcome, stamps_name_carried_edits};
-use crate::apply::governance::rules::{self, check_new_rollout_settings, check_settings};
+use crate::apply::governance::rules::{self, check_new_rollout_settings, check_settings, extend_retention};
 use crate::apply::governance::update::update_namespace;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
@@ -46,6 +46,13 @@ pub(crate) fn apply_as<V: StateView>(
     check_settings(context, &command.settings)?;
     check_new_rollout_settings(context, &command.path, &command.settings)?;
     check_may_declare(context, &command.claim, &command.path)?;
+
+    let extended = extend_retention(context, &command.path, &command.settings)?.map(|settings| DeclareNamespace {
+        settings,
+        ..command.clone()
+    });
+    let command = extended.as_ref().unwrap_or(command);
+
     let lineage = context.lineage(&command.path)?;
     let desired = DesiredNamespace {
         path: &command.path,

@@ -5,7 +5,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, authorize};
 use crate::apply::governance::change::{self, DesiredNamespace};
 use crate::apply::governance::creation::create_namespace;
-use crate::apply::governance::rules::{check_new_rollout_settings, check_settings};
+use crate::apply::governance::rules::{check_new_rollout_settings, check_settings, extend_retention};
 use crate::apply::governance::update::update_namespace;
 use crate::cluster_version::Feature;
 use crate::outcome::Rejection;
@@ -16,6 +16,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
     let caller = context.authenticated_caller(&command.actor, &command.path)?;
     check_settings(context, &command.settings)?;
     check_new_rollout_settings(context, &command.path, &command.settings)?;
+
+    let extended = extend_retention(context, &command.path, &command.settings)?.map(|settings| PutNamespace {
+        settings,
+        ..command.clone()
+    });
+    let command = extended.as_ref().unwrap_or(command);
+
     let lineage = context.lineage(&command.path)?;
     let current = lineage.first().filter(|nearest| nearest.path == command.path);
     let revision = current.map_or(0, |namespace| namespace.revision);

@@ -1,8 +1,11 @@
-//! The limits of history retention, and the changes that shorten it.
+//! The limits of history retention, which copies it covers, and the changes that shorten it.
 
-use crate::apply::context::invalid_field;
-use crate::namespace::HistoryRetention;
+use crate::apply::context::{ApplyResult, Context, invalid_field};
+use crate::cluster_version::Feature;
+use crate::ids::NamespacePath;
+use crate::namespace::{HistoryRetention, NamespaceSettings};
 use crate::outcome::Rejection;
+use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 
 pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) -> Result<(), Rejection> {
@@ -12,6 +15,25 @@ pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) 
         return Err(invalid_field(&field, format!("it must be at least {min}")));
     }
     Ok(())
+}
+
+/// Returns the settings to use instead of `desired`, if their retention must be extended to all copies.
+///
+/// Only the retention that the namespace at `path` already has stays as it is, so that an upgrade alone removes nothing.
+pub(crate) fn extend_retention<V: StateView>(
+    context: &Context<'_, V>,
+    path: &NamespacePath,
+    desired: &NamespaceSettings,
+) -> ApplyResult<Option<NamespaceSettings>, V> {
+    if !context.has(Feature::RetainedCopies) {
+        return Ok(None);
+    }
+    let current = context.namespace(path)?;
+    let stored = current.and_then(|current| current.settings.governance.history_retention);
+    if stored == desired.governance.history_retention {
+        return Ok(None);
+    }
+    Ok(desired.with_all_copies())
 }
 
 /// Describes the change if it shortens the effective retention. `None` as a retention means forever.
