@@ -171,9 +171,24 @@ pub struct ClusterGovernanceStatus {
     /// The cluster version.
     #[serde(default = "first_version")]
     pub cluster_version: u16,
-    /// The paths that still grant roles although their `ConfigNamespace` was deleted.
+    /// The paths that have lost their `ConfigNamespace`, and whose roles will not end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub orphaned_paths: Vec<NamespacePath>,
+    /// The deleted objects whose roles and webhooks are about to end.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ending_grants: Vec<EndingGrants>,
+}
+
+/// The roles and webhooks of a deleted `ConfigNamespace`, which end when its [`ReleaseNamespace`] is repeated.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct EndingGrants {
+    /// The path that the object declared.
+    pub path: NamespacePath,
+    /// The claim that it had.
+    pub claim: Claim,
+    /// Whether the grace period is over.
+    pub is_due: bool,
 }
 
 /// The cluster version assumed for nodes that do not report one.

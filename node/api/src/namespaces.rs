@@ -179,6 +179,7 @@ impl NamespaceView {
             rollout: _,
             schema_bound_at: _,
             created_over_keys: _,
+            released: _,
         } = namespace;
         Self {
             path: path.clone(),

@@ -137,7 +137,7 @@ pub enum Feature {
     JavaScriptPatterns,
     /// Reading a secret needs the role `secretReader`, or for a machine `viewer`.
     SecretReaders,
-    /// Deleting a `ConfigNamespace` ends the roles and webhooks that it declared.
+    /// Deleting a `ConfigNamespace` ends the roles and webhooks that it declared, and opens no channel.
     EndedGrants,
     /// Only a rule makes a client certificate a person, and clusters from before 0.3 get today's defaults.
     OnlyPeopleApprove,

@@ -123,6 +123,16 @@ pub struct Claim {
     pub uid: String,
 }
 
+/// What a namespace remembers of its deleted `ConfigNamespace` object, until another one claims it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ReleasedClaim {
+    pub claim: Claim,
+    /// From when the object's roles and webhooks can be ended. `None` once they have been, or if they stay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grants_end_at: Option<Timestamp>,
+}
+
 /// The settings of a namespace. The governance stamp covers `governance`, `webhooks` and the checks and watch in the
 /// safeguards label, and the label that accepts deploys, but not the descriptive fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -341,6 +351,9 @@ pub struct ConfigNamespace {
     /// ancestor then answers Consul's readers for as long as it has any.
     #[serde(skip)]
     pub created_over_keys: bool,
+    /// Set while the namespace has lost its object, from cluster version 10 on. Released operators would reject it.
+    #[serde(skip)]
+    pub released: Option<Arc<ReleasedClaim>>,
 }
 
 impl ConfigNamespace {
@@ -400,6 +413,18 @@ impl ConfigNamespace {
     pub fn is_projected(&self) -> bool {
         let viewers = self.settings.governance.roles.get(&Role::Viewer);
         viewers.is_some_and(|viewers| viewers.contains(&Principal::operator()))
+    }
+
+    /// Returns whether requests and reviews come through Kubernetes unless a workflow sets `channels`. Deleting the
+    /// object does not change that, since opening another channel needs approval.
+    pub(crate) const fn defaults_to_kubernetes(&self) -> bool {
+        self.claim.is_some() || self.released.is_some()
+    }
+
+    /// The claim of the deleted object whose roles and webhooks are about to end, and from when they can.
+    pub fn ending_grants(&self) -> Option<(&Claim, Timestamp)> {
+        let released = self.released.as_deref()?;
+        Some((&released.claim, released.grants_end_at?))
     }
 
     pub(crate) fn ledger(&self) -> UsedPullRequests {

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
 use crate::cluster::FIRST_VERSION;
-use crate::cluster_version::MIN_SERVING_VERSION;
+use crate::cluster_version::{Feature, MIN_SERVING_VERSION};
 use crate::idempotency::Idempotency;
-use crate::ids::{NamespacePath, Timestamp};
+use crate::ids::{NamespacePath, Period, Timestamp};
 use crate::managed_keys::ManagedKeys;
 use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
@@ -151,6 +151,7 @@ impl Command {
         match self {
             Self::RaiseClusterVersion(_) => FIRST_VERSION,
             Self::InitialiseCluster(command) => command.starting_cluster_version().max(MIN_SERVING_VERSION),
+            Self::ReleaseNamespace(command) if command.grace.is_some() => Feature::EndedGrants.version(),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => crate::cluster::NEWEST_VERSION + 1,
 
@@ -396,6 +397,10 @@ pub struct ReleaseNamespace {
     pub path: NamespacePath,
     /// The claim of the deleted object. The command is rejected if another object claims the path.
     pub claim: Claim,
+    /// How long the object's roles and webhooks outlast it. Repeating the command after that time ends them. `None`
+    /// keeps them, also if an earlier command has set a time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grace: Option<Period>,
 }
 
 /// Creates or updates a config namespace for a caller authenticated over HTTP. A loosening opens a governance request.

@@ -100,6 +100,7 @@ mod tests {
                 name: "root".to_owned(),
                 uid: "uid".to_owned(),
             },
+            grace: None,
         })
     }
 

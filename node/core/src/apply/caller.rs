@@ -139,12 +139,12 @@ pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, open_by_default:
     })
 }
 
-/// Returns whether the caller's channel may manage the namespace: always for Kubernetes, and for HTTP only while no
-/// `ConfigNamespace` object claims the namespace.
+/// Returns whether the caller's channel may manage the namespace: always for Kubernetes, and for HTTP only if no
+/// `ConfigNamespace` object claims the namespace or has left it behind.
 pub(crate) fn can_channel_manage(lineage: &Lineage, caller: &Caller) -> bool {
-    let has_object = lineage.first().is_some_and(|nearest| nearest.claim.is_some());
+    let is_declared = lineage.first().is_some_and(|nearest| nearest.defaults_to_kubernetes());
     match caller.channel {
         Channel::Kubernetes => true,
-        Channel::Http => !has_object,
+        Channel::Http => !is_declared,
     }
 }

@@ -114,7 +114,7 @@ pub fn effective_channels<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamesp
         let managed = lineage
             .into_iter()
             .next()
-            .is_some_and(|nearest| nearest.claim.is_some());
+            .is_some_and(ConfigNamespace::defaults_to_kubernetes);
         Channels {
             kubernetes: managed,
             http: !managed,

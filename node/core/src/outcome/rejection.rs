@@ -154,7 +154,7 @@ pub enum Rejection {
         principal: Principal,
     },
     /// The namespace does not accept requests and reviews through the caller's channel.
-    #[error("{namespace} takes requests and reviews by {open} only")]
+    #[error("{namespace} takes requests and reviews by {open} only; its admins can change that in workflow.channels")]
     ChannelClosed {
         namespace: NamespacePath,
         /// The channel that is open.

@@ -135,6 +135,7 @@ pub fn stored_namespace(path: NamespacePath, governance: Governance) -> ConfigNa
         pull_request_ledger: None,
         schema_bound_at: BindingVersion::default(),
         created_over_keys: false,
+        released: None,
         rollout: None,
     }
 }

@@ -167,6 +167,7 @@ impl HistoryRunner {
             HistoryAction::Release { namespace } => Some(Command::ReleaseNamespace(ReleaseNamespace {
                 path: path(NAMESPACES[*namespace].0),
                 claim: claim(NAMESPACES[*namespace].1),
+                grace: None,
             })),
             HistoryAction::RotateStampKey => Some(self.rotate()),
             HistoryAction::Wait { seconds } => {

@@ -270,7 +270,11 @@ impl World {
     /// Releases the claim of `object` on `/<object>`. Panics if that is rejected.
     pub fn release(&mut self, object: &str) {
         let (path, claim) = (path(&format!("/{object}")), claim(object));
-        let command = Command::ReleaseNamespace(ReleaseNamespace { path, claim });
+        let command = Command::ReleaseNamespace(ReleaseNamespace {
+            path,
+            claim,
+            grace: None,
+        });
         self.apply(command).expect("a release");
     }
 

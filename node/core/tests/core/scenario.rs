@@ -9,7 +9,7 @@
 //!
 //! `live PATH KEY`, `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID`, `status ID`,
 //! `setting PATH FIELD`, `needs PATH`, `obstacles PATH`, `inbox USER`, `would ID USER`, `expiry PATH KEY`,
-//! `failure ID`, `values ID`, `copies TEXT`, `commented ACTION` and `deliveries` query the state.
+//! `failure ID`, `values ID`, `copies TEXT`, `commented ACTION`, `hooks PATH` and `deliveries` query the state.
 //! A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject.
 //! `called=ID` names a request made over HTTP, `repeat=KEY` sets an idempotency key, `seconded` has ruth approve a
 //! loosening, and `#` starts a comment.
@@ -371,6 +371,10 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
             let pointer = format!("/{}", field.replace('.', "/"));
             let found = governance.as_ref().and_then(|it| it.pointer(&pointer));
             found.map_or_else(|| "null".to_owned(), ToString::to_string)
+        }
+        ["hooks", at] => {
+            let namespace = world.namespace(at).expect("the namespace exists");
+            namespace.settings.webhooks.len().to_string()
         }
         ["needs", at] => {
             let workflow = effective_workflow(iter_lineage(&lineage(&world.state, &path(at))));

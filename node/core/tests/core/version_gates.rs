@@ -65,6 +65,15 @@ fn report(world: &mut World, has_soaked: bool, blocked: Option<&str>) {
 }
 
 #[test]
+fn released_namespace_stays_closed_to_http_with_ended_grants() {
+    let results = before_and_after(Feature::EndedGrants, |runner| {
+        runner.play("root declares /q as=q editor=ada publisher=bob min=1; courier releases /q as=q");
+        runner.play("ada asks /q/rate value=1")
+    });
+    assert_eq!(results, ["PendingReview [request.submitted]", "refused ChannelClosed"]);
+}
+
+#[test]
 fn pending_declaration_outlasts_its_key_with_retired_stamp_keys() {
     let results = [1, 2].map(|version| {
         let mut world = World::with_payments_at(version, workflow(1));

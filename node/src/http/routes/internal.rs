@@ -7,8 +7,8 @@ use std::time::Instant;
 use axum::body::Body;
 use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_api::internal::{
-    ClusterGovernance, ClusterGovernanceStatus, CommandResponse, InitialiseRequest, Items, NodeStatus, RequestPage,
-    RequestReference, SubmitResponse,
+    ClusterGovernance, ClusterGovernanceStatus, CommandResponse, EndingGrants, InitialiseRequest, Items, NodeStatus,
+    RequestPage, RequestReference, SubmitResponse,
 };
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
@@ -40,6 +40,7 @@ use crate::raft::freshness;
 use crate::raft::propose::WriteOrigin;
 use crate::raft::status::node_status;
 use crate::tasks::backup::TakeBackupError;
+use crate::time::now;
 
 const REQUESTS_PREFIX: &str = "/internal/v1/publish-requests/";
 
@@ -135,7 +136,9 @@ pub(crate) async fn read_cluster_status(app: &App) -> Result<Response<Body>, Pro
     let pending = projection::pending_governance(state, cluster.governance_request.as_ref());
     let namespaces = state.namespaces();
     let orphans = namespaces.values().filter(|namespace| is_orphaned(namespace));
+    let ending = namespaces.values().filter_map(|namespace| ending_grants(namespace));
     reply::json(&ClusterGovernanceStatus {
+        ending_grants: ending.collect(),
         orphaned_paths: orphans.map(|namespace| namespace.path.clone()).collect(),
         governance: ClusterGovernance::in_force(&cluster, &root),
         governance_stamp: cluster.governance_stamp,
@@ -144,10 +147,20 @@ pub(crate) async fn read_cluster_status(app: &App) -> Result<Response<Body>, Pro
     })
 }
 
-/// Whether `namespace` still grants the roles that a deleted object has declared.
+/// Whether `namespace` keeps the roles of an object that is gone: since before cluster version 10, or since a restore.
 fn is_orphaned(namespace: &ConfigNamespace) -> bool {
     let was_declared = namespace.governance_stamp.is_some() && !namespace.path.is_root();
-    was_declared && namespace.claim.is_none() && !namespace.settings.governance.roles.is_empty()
+    let keeps_roles = !namespace.settings.governance.roles.is_empty() && namespace.ending_grants().is_none();
+    was_declared && namespace.claim.is_none() && keeps_roles
+}
+
+fn ending_grants(namespace: &ConfigNamespace) -> Option<EndingGrants> {
+    let (claim, end) = namespace.ending_grants()?;
+    Some(EndingGrants {
+        path: namespace.path.clone(),
+        claim: claim.clone(),
+        is_due: end <= now(),
+    })
 }
 
 pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
@@ -219,7 +232,11 @@ pub async fn list_publish_requests(app: &App, ctx: &RequestContext) -> Result<Re
     let release = |request: &PublishRequest| {
         let claim = request.releasable_claim(version)?.clone();
         let path = request.namespace.clone();
-        Some(ReleaseNamespace { path, claim })
+        Some(ReleaseNamespace {
+            path,
+            claim,
+            grace: None,
+        })
     };
     reply::json(&RequestPage {
         releases: page.items.iter().filter_map(release).collect(),

@@ -2,6 +2,7 @@
 
 use confman_core::cluster::{ClusterGovernance, RecoveryCause};
 use confman_core::digest::Digest;
+use confman_core::ids::Period;
 use confman_core::namespace::HistoryRetention;
 use confman_core::namespace::OmittedFields;
 use confman_core::principal::Principal;
@@ -66,6 +67,11 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     let release = ReleaseNamespace {
         path: path("/teams/payments"),
         claim: claim(),
+        grace: None,
+    };
+    let ending = ReleaseNamespace {
+        grace: Some(Period::from_secs(60)),
+        ..release.clone()
     };
 
     let mut commands = vec![
@@ -75,6 +81,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         ("register-stamp-key", Command::RegisterStampKey(register)),
         ("declare-namespace", Command::DeclareNamespace(declare_namespace())),
         ("release-namespace", Command::ReleaseNamespace(release)),
+        ("release-with-grace", Command::ReleaseNamespace(ending)),
         ("record-managed-keys", Command::RecordManagedKeys(record_keys)),
         ("submit-request", Command::SubmitRequest(submit_request())),
         ("submit-change-set", Command::SubmitRequest(submit_change_set())),
@@ -172,7 +179,7 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
     let activate = confman_core::proposal::ActivateStandby {
         actor: promote.actor.clone(),
         request_id: confman_core::ids::RequestId::parse("pr-7").expect("an ID"),
-        duration: Some(confman_core::ids::Period::from_secs(1800)),
+        duration: Some(Period::from_secs(1800)),
         is_end: false,
         comment: Some("payments time out".to_owned()),
         verdict: None,

@@ -183,7 +183,20 @@ pub fn namespace(namespace_path: &str) -> ConfigNamespace {
         pull_request_ledger: None,
         schema_bound_at: BindingVersion::default(),
         created_over_keys: false,
+        released: None,
         rollout: None,
+    }
+}
+
+pub fn released_namespace() -> ConfigNamespace {
+    let released = confman_core::namespace::ReleasedClaim {
+        claim: claim(),
+        grants_end_at: Some(time(3)),
+    };
+    ConfigNamespace {
+        claim: None,
+        released: Some(released.into()),
+        ..namespace("/teams/payments")
     }
 }
 

@@ -1,6 +1,7 @@
 //! Protobuf conversions for commands that have their own protobuf message, rather than being embedded as JSON.
 
 use confman_core::identity::Identity;
+use confman_core::ids::Period;
 use confman_core::proposal::{
     AuthenticatedReview, DeclareNamespace, InitialiseCluster, ReleaseNamespace, Review, ReviewRequest, SubmitRequest,
     WithdrawCause, WithdrawRequest,
@@ -95,10 +96,11 @@ impl TryFrom<DeclareNamespaceBody> for DeclareNamespace {
 
 impl From<&ReleaseNamespace> for ReleaseNamespaceBody {
     fn from(command: &ReleaseNamespace) -> Self {
-        let ReleaseNamespace { path, claim } = command;
+        let ReleaseNamespace { path, claim, grace } = command;
         Self {
             path: path.to_string(),
             claim: Some(claim.into()),
+            grace_seconds: grace.map(Period::as_secs),
         }
     }
 }
@@ -109,6 +111,7 @@ impl TryFrom<ReleaseNamespaceBody> for ReleaseNamespace {
         Ok(Self {
             path: parse_id(&body.path, "release.path")?,
             claim: required(body.claim, "release.claim")?.into(),
+            grace: body.grace_seconds.map(Period::from_secs),
         })
     }
 }

@@ -241,6 +241,7 @@ pub(super) fn body_without_rollout(namespace: &ConfigNamespace) -> ConfigNamespa
         rollout: _,
         schema_bound_at,
         created_over_keys,
+        released,
     } = namespace;
     ConfigNamespaceBody {
         path: path.to_string(),
@@ -257,6 +258,7 @@ pub(super) fn body_without_rollout(namespace: &ConfigNamespace) -> ConfigNamespa
         pull_request_ledger: pull_request_ledger.as_deref().map(DocumentBody::from_value),
         schema_bound_at: schema_bound_at.0.map(u32::from),
         created_over_keys: *created_over_keys,
+        released: released.as_deref().map(DocumentBody::from_value),
         rollout: None,
     }
 }
@@ -292,6 +294,7 @@ impl Record for ConfigNamespace {
             .map(std::sync::Arc::new),
             schema_bound_at: BindingVersion(decode_optional_u16(body.schema_bound_at, "namespace.schemaBoundAt")?),
             created_over_keys: body.created_over_keys,
+            released: decode_optional_json(body.released.as_ref(), "namespace.released")?.map(std::sync::Arc::new),
             rollout: decode_optional_json(body.rollout.as_ref(), "namespace.rollout")?.map(std::sync::Arc::new),
         })
     }

@@ -313,6 +313,7 @@ fn check_rows(golden: &mut Golden) {
     golden.check("", &nonce_use);
     golden.check("", &AppliedSpec { request_id });
     golden.check("", &namespace("/teams/payments"));
+    golden.check("released", &confman_store_samples::released_namespace());
     let mut with_headers = namespace("/teams/payments");
     for webhook in &mut with_headers.settings.webhooks {
         let headers = [("x-team".to_owned(), "payments".to_owned())];

@@ -92,7 +92,15 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
         RouteId::Follow => drop(client.watch(None).next().await),
         RouteId::ReleaseNamespace => {
             let (path, claim) = (sample_key().0, claim());
-            drop(client.release_namespace(&ReleaseNamespace { path, claim }).await);
+            drop(
+                client
+                    .release_namespace(&ReleaseNamespace {
+                        path,
+                        claim,
+                        grace: None,
+                    })
+                    .await,
+            );
         }
         RouteId::SubmitRequest => drop(client.submit(&submission()).await),
         RouteId::PublishRequests => drop(client.list_publish_requests(RequestState::PendingReview).await),

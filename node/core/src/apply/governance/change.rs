@@ -77,9 +77,10 @@ pub(crate) fn declared_outcome(namespace: &ConfigNamespace) -> Outcome {
     }
 }
 
-/// Writes the namespace and, if an object claims it, the claim.
-pub(crate) fn write_namespace(journal: &mut Journal, namespace: ConfigNamespace) {
+/// Writes the namespace and, if an object claims it, the claim. The grants of an earlier object then no longer end.
+pub(crate) fn write_namespace(journal: &mut Journal, mut namespace: ConfigNamespace) {
     if let Some(claim) = &namespace.claim {
+        namespace.released = None;
         journal.put(Change::PutClaim {
             kubernetes_namespace: claim.kubernetes_namespace.clone(),
             name: claim.name.clone(),

@@ -88,6 +88,7 @@ pub(crate) fn create_namespace<V: StateView>(
         pull_request_ledger: None,
         schema_bound_at: BindingVersion::default(),
         created_over_keys: false,
+        released: None,
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     rules::check_new_approver_rules(context, None, &lineage_of(&namespace))?;

@@ -234,6 +234,7 @@ impl<'a> Step<'a> {
             "releases" => Command::ReleaseNamespace(ReleaseNamespace {
                 path: path(self.target),
                 claim: self.claim(),
+                grace: self.period("grace"),
             }),
             "submits" => self.submit(world),
             "approves" => self.review(world, Decision::Approve),

@@ -179,7 +179,11 @@ async fn watch_withholds_nothing_and_outlives_its_object() {
     assert_eq!(staged.served("colour").await, ["red"; 2]);
     staged
         .operator
-        .release_namespace(&ReleaseNamespace { path, claim })
+        .release_namespace(&ReleaseNamespace {
+            path,
+            claim,
+            grace: None,
+        })
         .await
         .expect("it is released");
     assert_eq!(public_view(&staged).await["isOrphaned"], true);

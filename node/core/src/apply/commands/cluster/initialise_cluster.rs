@@ -138,6 +138,7 @@ fn root_namespace<V: StateView>(
         pull_request_ledger: None,
         schema_bound_at: BindingVersion::default(),
         created_over_keys: false,
+        released: None,
         rollout: None,
         governance_request: None,
     }

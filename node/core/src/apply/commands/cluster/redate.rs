@@ -64,6 +64,9 @@ fn redated_namespace(stored: &ConfigNamespace, now: Timestamp) -> ConfigNamespac
             rejected.at = rejected.at.min(now);
         }
     }
+    if let Some(released) = namespace.released.as_mut().map(Arc::make_mut) {
+        released.grants_end_at = released.grants_end_at.min(Some(now));
+    }
     if let Some(rollout) = namespace.rollout.as_mut().map(Arc::make_mut)
         && let Some(attempt) = &mut rollout.attempt
     {

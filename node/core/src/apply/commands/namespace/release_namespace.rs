@@ -1,13 +1,22 @@
 //! Releases the claim of a deleted `ConfigNamespace` object, and withdraws its open governance request. Settings and
 //! values are kept, unless the namespace is empty and set to be deleted with its object.
+//!
+//! The object's *grants*, its roles and webhooks, end when the operator repeats the command after a grace period. An
+//! object that claims the path before then takes them over. The nodes do not end them by themselves, since only the
+//! operator can tell a deletion from the first step of an uninstallation.
 
+use std::sync::Arc;
+
+use crate::access::Role;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};
 use crate::apply::governance::{deletion, rules};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::withdraw_open_request;
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
 use crate::ids::{NamespacePath, RequestId};
+use crate::namespace::{ConfigNamespace, ReleasedClaim};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::ReleaseNamespace;
@@ -38,7 +47,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     }
 
     match (&namespace.claim, &withdrawn) {
-        (None, None) => return Ok(StateUpdate::unchanged(outcome)),
+        (None, None) => {
+            settle_grants(context, &mut journal, &namespace, command);
+            return Ok(journal.finish(outcome));
+        }
         // The object's claim was still waiting for approval.
         (None, Some(_)) => {}
         (Some(claim), _) if *claim == command.claim => journal.put(Change::DeleteClaim {
@@ -63,16 +75,57 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     if namespace.claim.is_none() {
         return Ok(journal.finish(outcome));
     }
+    let released = ReleasedClaim {
+        claim: command.claim.clone(),
+        grants_end_at: command.grace.map(|grace| grace.end_from(context.clock)),
+    };
     // Leave `updated_at` alone: it records when the settings last changed, and the next stamp must be later than that.
-    journal.put(Change::PutNamespace(Box::new(crate::namespace::ConfigNamespace {
+    journal.put(Change::PutNamespace(Box::new(ConfigNamespace {
         claim: None,
+        released: context.has(Feature::EndedGrants).then(|| Arc::new(released)),
         revision: context.position.index,
-        ..crate::namespace::ConfigNamespace::clone(&namespace)
+        ..ConfigNamespace::clone(&namespace)
     })));
     let event = AuditEventBuilder::new(AuditAction::NamespaceReleased, &Principal::operator(), path);
     let change = rules::settings_audit_change(Some(&namespace.settings), &namespace.settings);
     journal.record_event(event.change(change));
     Ok(journal.finish(outcome))
+}
+
+/// Handles a repeated release: ends the object's grants if they are due, or keeps them if `command` has no grace period.
+fn settle_grants<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    current: &ConfigNamespace,
+    command: &ReleaseNamespace,
+) {
+    let Some((_, end)) = current.ending_grants().filter(|(claim, _)| **claim == command.claim) else {
+        return;
+    };
+    if command.grace.is_some() && context.clock < end {
+        return;
+    }
+
+    let mut namespace = current.clone();
+    namespace.released = Some(Arc::new(ReleasedClaim {
+        claim: command.claim.clone(),
+        grants_end_at: None,
+    }));
+    let comment = if command.grace.is_some() {
+        // The root admins stay, and with them someone who can take on any path again.
+        let roles = &mut namespace.settings.governance.roles;
+        roles.retain(|role, _| current.path.is_root() && *role == Role::Admin);
+        namespace.settings.webhooks.clear();
+        namespace.revision = context.position.index;
+        stored_text::grants_ended(&command.claim)
+    } else {
+        stored_text::grants_kept(&command.claim)
+    };
+
+    let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::operator(), &current.path);
+    let change = rules::settings_audit_change(Some(&current.settings), &namespace.settings);
+    journal.put(Change::PutNamespace(Box::new(namespace)));
+    journal.record_event(event.change(change).comment(comment));
 }
 
 /// Returns whether deleting the namespace would lose no data and loosen no governance.
