@@ -327,8 +327,8 @@ pub struct ConfmanClusterStatus {
     /// Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
     /// `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
     /// or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
-    /// let only people approve), `ReviewOff` (the owner publishes alone), `OrphanedPaths` (paths still grant roles although
-    /// their `ConfigNamespace` was deleted) and `Spread` (no host or zone holds a quorum).
+    /// let only people approve), `ReviewOff` (the owner publishes alone), `OrphanedPaths` (paths keep the roles of a
+    /// `ConfigNamespace` that is missing since a restore, or since before cluster version 10) and `Spread` (no host or zone holds a quorum).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -384,6 +384,11 @@ pub struct ConfmanClusterStatus {
     /// erasure or a restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_check: Option<ArchiveCheck>,
+    /// For a restored or adopted cluster: this object's UID, once the operator has set aside the paths whose
+    /// `ConfigNamespace` is not back yet. Those keep their roles and webhooks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub claims_checked_for: Option<String>,
     /// A change that loosens `rootAdmins`, `identity` or `delegations` and awaits another root admin's approval. The
     /// previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -47,8 +47,11 @@ pub fn generate_all() -> Result<Vec<Manifest>, ManifestError> {
     ]
     .into_iter()
     .map(|(file, mut crd)| {
-        // Stop Helm from deleting the CRD, which would delete every object of its kind.
-        crd["metadata"]["annotations"]["helm.sh/resource-policy"] = json!("keep");
+        // Stop Helm, Argo CD and Flux from deleting the CRD, which would delete every object of its kind.
+        let annotations = &mut crd["metadata"]["annotations"];
+        annotations["helm.sh/resource-policy"] = json!("keep");
+        annotations["argocd.argoproj.io/sync-options"] = json!("Prune=false,Delete=false");
+        annotations["kustomize.toolkit.fluxcd.io/prune"] = json!("disabled");
         let yaml = format!(
             "# Made from the types in crds/src by `make generate`.\n{}",
             serde_yaml::to_string(&crd)?

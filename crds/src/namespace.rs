@@ -129,8 +129,8 @@ fn default_inherit() -> bool {
 }
 
 /// What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
-/// namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
-/// namespace that stays keeps its roles. Default: `Retain`.
+/// namespace if it is empty and deleting it needs no approval. Published values are never deleted, and the
+/// object's roles and webhooks end in either case. Default: `Retain`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeletionPolicy {
     /// Delete nothing.

@@ -18,6 +18,7 @@ mod config_map;
 mod controllers;
 pub mod error;
 mod floor;
+mod grace;
 pub mod names;
 pub mod node_client;
 mod reason;

@@ -152,7 +152,7 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
-  # Warns whoever deletes a ConfigNamespace of what stays: its roles, and a change that is being rolled out.
+  # Warns whoever deletes a ConfigNamespace while a change is being rolled out.
   - name: deletion-warnings.confman.io
     admissionReviewVersions: [v1]
     clientConfig:

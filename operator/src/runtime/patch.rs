@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use crate::error::Error;
 use crate::names::FIELD_MANAGER;
 
-/// The status fields that no controller owns. Users write the reviews, and a background task the last check of the archive.
-const FOREIGN_FIELDS: [&str; 2] = ["reviews", "archiveCheck"];
+/// The status fields that no controller owns. Users write the reviews, and background tasks their last checks.
+const FOREIGN_FIELDS: [&str; 3] = ["reviews", "archiveCheck", "claimsCheckedFor"];
 /// How often a write follows an object that others keep changing, before the reconcile fails and is retried.
 const MAX_CONFLICTS: u32 = 5;
 

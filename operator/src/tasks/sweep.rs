@@ -2,9 +2,10 @@
 //! objects, and withdraws or releases those whose object is gone. This needs no finalizers, and also catches deletions
 //! that the operator did not observe.
 //!
-//! The same loop updates the object metrics, grants port-forward access, and releases the
-//! copies of `ConfigMap`s that are projected no longer. Finished requests are checked and expired beside it.
+//! The same loop ends the roles of deleted objects, updates the object metrics, grants port-forward access, and
+//! releases the copies of `ConfigMap`s that are projected no longer. Finished requests are checked and expired beside it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman_api::client::OperatorClient;
@@ -17,10 +18,11 @@ use kube::{Resource, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use super::abandoned_copies::AbandonedCopies;
-use super::{finished_requests, port_forward};
+use super::{ending_grants, finished_requests, port_forward};
 use crate::controllers::request::archive;
 use crate::error::{Error, with_causes};
 use crate::floor;
+use crate::grace::with_grace;
 use crate::names::{ClusterNames, has_recorded_id};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::rollout_phase::{ledger_progress, missing_workloads, worst_phase};
@@ -150,8 +152,12 @@ async fn sweep_cluster(
             if let Err(error) = port_forward::grant_access(context, cluster, &namespaces, grants).await {
                 log_failure("grant port-forward access", error);
             }
+            let has_all_objects = has_all_objects(context, cluster, &namespaces);
             if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces, copies).await {
                 log_failure("release the namespaces of deleted objects", error);
+            }
+            if let Err(error) = Box::pin(ending_grants::settle(context, cluster, &client, has_all_objects)).await {
+                log_failure("end the roles of deleted objects", error);
             }
         }
         Err(error) => log_failure("look for deleted objects", Error::node("list namespaces")(error)),
@@ -180,7 +186,7 @@ async fn withdraw_orphaned_requests(
     for command in releases {
         // A new object for the same path replaces the request when it is reconciled.
         let has_path = |object: &ConfigNamespace| namespace_path(&object.spec).is_ok_and(|path| path == command.path);
-        release_unless_found(context, client, &command, |object| {
+        release_unless_found(context, cluster, client, &command, |object| {
             refers_to(object, cluster) && has_path(object)
         })
         .await?;
@@ -238,8 +244,12 @@ async fn release_orphaned_namespaces(
         };
         // A new object with the same name takes over or releases the path when it is reconciled.
         let path = namespace.path;
-        let command = ReleaseNamespace { path, claim };
-        if release_unless_found(context, client, &command, |object| refers_to(object, cluster)).await? {
+        let command = ReleaseNamespace {
+            path,
+            claim,
+            grace: None,
+        };
+        if release_unless_found(context, cluster, client, &command, |object| refers_to(object, cluster)).await? {
             copies.note_deletion_in(command.claim.kubernetes_namespace);
         }
     }
@@ -250,14 +260,13 @@ async fn release_orphaned_namespaces(
 /// Returns whether it was sent.
 async fn release_unless_found(
     context: &SharedContext,
+    cluster: &ConfmanCluster,
     client: &OperatorClient,
     command: &ReleaseNamespace,
     is_owner: impl Fn(&ConfigNamespace) -> bool,
 ) -> Result<bool, Error> {
-    let ReleaseNamespace { path, claim } = command;
-    let object = ObjectRef::new(&claim.name).within(&claim.kubernetes_namespace);
-    let cached = context.stores.namespaces.get(&object);
-    if cached.is_some_and(|object| is_owner(&object)) {
+    let ReleaseNamespace { path, claim, grace: _ } = command;
+    if cached_object(context, claim).is_some_and(|object| is_owner(&object)) {
         return Ok(false);
     }
     let api = context.namespaced_api::<ConfigNamespace>(&claim.kubernetes_namespace);
@@ -269,13 +278,25 @@ async fn release_unless_found(
     if !is_deletion_guarded(context).await {
         return Ok(false);
     }
-    match classify_response(client.release_namespace(command).await, "release a namespace")? {
+    let command = Box::pin(with_grace(command, cluster, client, context)).await?;
+    match classify_response(client.release_namespace(&command).await, "release a namespace")? {
         CommandResult::Accepted(_) => tracing::info!(%path, %claim, "released: its object is gone"),
         CommandResult::Refused(reason, message) => {
             tracing::warn!(%path, %claim, reason, message, "its object is gone, and it stays claimed");
         }
     }
     Ok(true)
+}
+
+fn cached_object(context: &Context, claim: &internal::Claim) -> Option<Arc<ConfigNamespace>> {
+    let object = ObjectRef::new(&claim.name).within(&claim.kubernetes_namespace);
+    context.stores.namespaces.get(&object)
+}
+
+/// Whether every claim in `namespaces` has an object that refers to `cluster`.
+fn has_all_objects(context: &Context, cluster: &ConfmanCluster, namespaces: &[internal::ConfigNamespace]) -> bool {
+    let mut claims = namespaces.iter().filter_map(|namespace| namespace.claim.as_ref());
+    claims.all(|claim| cached_object(context, claim).is_some_and(|object| refers_to(&object, cluster)))
 }
 
 /// Returns whether `object` refers to `cluster`. A matching claim alone is not enough: a cluster restored under a new

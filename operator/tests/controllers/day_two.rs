@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use confman_crds::{ConfmanCluster, ConfmanClusterStatus};
+use confman_crds::{ConfigNamespace, ConfmanCluster, ConfmanClusterStatus};
 use confman_operator_testing::api::{ApiExt as _, has_condition};
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -303,6 +303,8 @@ async fn quorum_loss_is_reported_and_recovered_after_approval() {
 async fn recreated_cluster_keeps_values_after_adopting_id() {
     let (world, _kubelet) = start_cluster(3, 3).await;
     let (id, another) = (world.cluster_id().await, uuid::Uuid::new_v4().to_string());
+    world.create_namespace("absent", "/absent", "platform").await;
+    world.wait_namespace("absent", "Ready").await;
     let api = world.api::<ConfmanCluster>();
     api.must_delete(CLUSTER).await;
     eventually("its pods are gone", async || {
@@ -312,6 +314,7 @@ async fn recreated_cluster_keeps_values_after_adopting_id() {
     })
     .await;
 
+    world.api::<ConfigNamespace>().must_delete("absent").await;
     let spec = json!({"replicas": 3, "adoptClusterId": another});
     world.create_cluster(spec).await;
     let advice = world.wait_cluster_reason("SecretsOfAnotherCluster").await;
@@ -321,6 +324,12 @@ async fn recreated_cluster_keeps_values_after_adopting_id() {
     assert_eq!(adopted.status.and_then(|status| status.cluster_id), Some(id));
     assert!(world.read("api-version").await.is_some(), "what was published is there");
     world.submit_pending("next", "v2").await;
+
+    let is_checked = |it: &ConfmanCluster| it.status.iter().any(|status| status.claims_checked_for == it.uid());
+    api.wait_until(CLUSTER, "its claims are checked", is_checked).await;
+    let status = world.operator_client().await.get_governance_status().await;
+    let orphans = status.expect("the cluster answers").orphaned_paths;
+    assert_eq!(json!(orphans), json!(["/absent"]), "its roles stay");
 
     let other = json!({"spec": {"adoptClusterId": another}});
     let refused = api.merge(CLUSTER, &other).await;

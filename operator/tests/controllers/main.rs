@@ -7,6 +7,7 @@ mod crashes;
 mod day_two;
 mod delegations;
 mod deploys;
+mod ended_grants;
 mod fan_out;
 mod faults;
 mod governance;

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 
 use confman_operator_testing::api::assert_contains;
 use confman_operator_testing::wait::{ensure, eventually};
-use confman_operator_testing::world::World;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, OPS_API_KEY};
@@ -289,23 +288,4 @@ async fn root_admin_takes_over_an_installers_change_as_the_message_says() {
     kubectl.review("platform", DEMO, "Approve");
     kubectl.wait_row(DEMO, "True Serving").await;
     assert_contains(&kubectl.http_get("namespaces/:roles"), "user:newcomer");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn deletion_says_who_keeps_access_and_its_advice_revokes_it() {
-    let cluster = Cluster::serving().await;
-    let kubectl = Kubectl(cluster.terminal());
-    let warning = kubectl.run("bob", &format!("delete {PAYMENTS}"));
-    assert_contains(
-        &warning,
-        "its roles: editor user:ada; publisher user:bob, user:cleo. To revoke",
-    );
-    assert_contains(&kubectl.http_get("namespaces/teams/payments"), "user:ada");
-
-    let mut spec = World::payments_spec();
-    spec.as_object_mut().expect("a spec").remove("roles");
-    kubectl.apply("bob", PAYMENTS, &spec);
-    kubectl.wait_row(PAYMENTS, "True Declared").await;
-    assert!(!kubectl.run("bob", &format!("delete {PAYMENTS}")).contains("Warning"));
-    assert!(!kubectl.http_get("namespaces/teams/payments").contains("user:ada"));
 }

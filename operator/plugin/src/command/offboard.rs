@@ -7,7 +7,7 @@
 //!    operator moves.
 //! 2. The team's roles and `acceptDeploys` go. Revoking needs no approval, so in the first edit it would apply even if that
 //!    were rejected.
-//! 3. The `ConfigSet`s and the `ConfigNamespace` are deleted, which ends the operator's writes.
+//! 3. The `ConfigSet`s and the `ConfigNamespace` are deleted, which ends the operator's writes and the other roles.
 //! 4. The `ConfigMap`s are released, and the other traces are removed.
 //!
 //! An approver with only Confman's roles leaves steps 2 to 4 to the first admin. While review is off, nobody approves.

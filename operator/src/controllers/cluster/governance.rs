@@ -284,8 +284,8 @@ impl GovernanceResult {
     fn orphaned_paths_condition(&self) -> Option<ConditionSpec> {
         let paths = conditions::format_list(self.live.orphaned_paths.iter().map(ToString::to_string));
         let message = format!(
-            "these paths still grant roles, although their ConfigNamespace was deleted: {paths}. Apply one with that path \
-             and the roles that should stay, or delete the path as docs/resources/config-namespace.md says"
+            "these paths keep the roles of a ConfigNamespace that is missing since a restore, or since before cluster \
+             version 10: {paths}. Apply one with that path and the roles that should stay, if any"
         );
         (!paths.is_empty()).then(|| Reason::ObjectDeleted.with(message).condition(ORPHANED_PATHS, "True"))
     }
@@ -386,6 +386,7 @@ mod tests {
         GovernanceResult {
             live: ClusterGovernanceStatus {
                 orphaned_paths: Vec::new(),
+                ending_grants: Vec::new(),
                 governance: governance_with_admins(&["ann"]),
                 governance_stamp: active_stamp,
                 pending: None,

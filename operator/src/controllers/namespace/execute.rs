@@ -1,11 +1,14 @@
 //! The execute step: signs the governance stamp, releases stale paths and declares the namespace.
 
 use confman_api::client::{ClientError, OperatorClient};
-use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, Outcome};
+use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, Outcome, ReleaseNamespace};
 use kube::ResourceExt as _;
+use kube::runtime::reflector::ObjectRef;
 
 use super::model::{ClusterView, DeclareResult, Observed, Plan};
 use crate::error::Error;
+use crate::grace::with_grace;
+use crate::names::ClusterNames;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::reason::Cause;
 use crate::runtime::context::Context;
@@ -27,7 +30,8 @@ pub(super) async fn execute(
         return Ok(DeclareResult::Rejected(Cause::from_code(&reason, message)));
     }
     for release in releases {
-        let response = client.release_namespace(release).await;
+        let release = Box::pin(with_own_grace(release, observed, client, context)).await?;
+        let response = client.release_namespace(&release).await;
         if let CommandResult::Refused(reason, message) = classify_response(response, "release a path")? {
             return Ok(DeclareResult::Rejected(Cause::from_code(&reason, message)));
         }
@@ -53,6 +57,20 @@ pub(super) async fn execute(
         return Err(Error::node("declare the namespace")(response));
     };
     Ok(DeclareResult::Declared(revision))
+}
+
+/// Adds the grace period that applies in the cluster of the observed object.
+async fn with_own_grace(
+    release: &ReleaseNamespace,
+    observed: &Observed,
+    client: &OperatorClient,
+    context: &Context,
+) -> Result<ReleaseNamespace, Error> {
+    let names = ClusterNames::referred_to_by(&observed.object);
+    let reference = ObjectRef::new(&names.cluster).within(&names.namespace);
+    let cluster = context.stores.clusters.get(&reference);
+    let cluster = cluster.ok_or(Error::Incomplete("cluster"))?;
+    with_grace(release, &cluster, client, context).await
 }
 
 /// Whether `command` changes nothing but the description and the display name, which no other object depends on.

@@ -57,6 +57,7 @@ fn stale_claim_releases(namespaces: &[Declared], command: &DeclareNamespace) -> 
         (same_name && declared.path != command.path).then(|| ReleaseNamespace {
             path: declared.path.clone(),
             claim,
+            grace: None,
         })
     };
     namespaces.iter().filter_map(release_if_stale).collect()

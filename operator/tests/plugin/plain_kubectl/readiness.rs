@@ -5,7 +5,7 @@ use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::World;
 use serde_json::{Value, json};
 
-use super::{DEMO, Kubectl, PAYMENTS, manifest, put};
+use super::{Kubectl, PAYMENTS, manifest, put};
 use crate::cluster::Cluster;
 use crate::reviews::assert_shows;
 
@@ -174,25 +174,6 @@ async fn corrected_path_closes_open_requests_and_its_sets_publish_again() {
     for path in ["/teams/pay", "/teams/payments"] {
         assert_eq!(kubectl.view(path), json!({"rate": 1}));
     }
-
-    let orphaned = "still grant roles, although their ConfigNamespace was deleted: /teams/payments.";
-    kubectl
-        .wait_output("platform", &format!("get {DEMO} -o json"), orphaned)
-        .await;
-    assert_contains(
-        &kubectl.0.capture("kubectl confman doctor --context platform").0,
-        "OrphanedPaths",
-    );
-    let mut without_roles = World::payments_spec();
-    without_roles["roles"] = json!({});
-    kubectl.apply("platform", "ConfigNamespace/old", &without_roles);
-    kubectl.wait_row("ConfigNamespace/old", "True").await;
-    kubectl.run("platform", "delete ConfigNamespace/old");
-    eventually("no path is orphaned", async || {
-        let status = kubectl.run("platform", &format!("get {DEMO} -o jsonpath={{.status.conditions}}"));
-        ensure(!status.contains("OrphanedPaths"), status)
-    })
-    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -246,8 +246,8 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
 
     if !readers.is_empty() {
         found.push(format!(
-            "{} read over HTTP in the last 24 hours. Viewers, ServiceAccounts and API keys keep their access, and get \
-             any later change without this rollout",
+            "{} read over HTTP in the last 24 hours. The roles that the ConfigNamespace grants end with it, so move these \
+             readers to the ConfigMaps first",
             comma_separated(readers)
         ));
     }
@@ -258,7 +258,7 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
     }
 
     if let Some(why) = plan::reason_to_keep_roles(state) {
-        found.push(format!("the team's roles stay, because {why}"));
+        found.push(format!("the team's roles end with the ConfigNamespace, although {why}"));
     }
     if let Some(patch) = plan::revoke_delegation(team, state).filter(|_| !plan::is_cluster_settled(state)) {
         found.push(format!(
