@@ -28,12 +28,13 @@ pub struct Identity {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub issuers: Vec<Issuer>,
-    /// PEM CA certificates that verify people's client certificates (mutual TLS), in the realm `mtls`.
+    /// PEM CA certificates that verify client certificates (mutual TLS), in the realm `mtls`. Their holders are machines
+    /// unless `humans.include` or an alias names them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 65536))]
     pub client_ca_pem: Option<String>,
     /// Which users count as people; only people can approve. Default: every user except the machine and shared admin
-    /// accounts that `preset` knows.
+    /// accounts that `preset` knows, and client certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub humans: Option<Humans>,
@@ -113,7 +114,7 @@ pub enum ForgeKind {
 }
 
 /// The platform that authenticates Kubernetes users, which decides the names that count as people; see
-/// `docs/security/platforms.md`. A cluster that reports `LegacyRules` keeps them until this is set. Default: `Generic`.
+/// `docs/security/platforms.md`. Default: `Generic`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum IdentityPreset {
     /// Every user name counts as a person, except known machine accounts and bare IDs.
@@ -137,7 +138,7 @@ pub enum IdentityPreset {
 pub struct Humans {
     /// Users that count as people: up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*`
     /// matches any text. A user name that is a bare ID counts only through a group, or through a pattern more specific
-    /// than `user:*` and `user:REALM/*`. Default: `user:*`.
+    /// than `user:*` and `user:REALM/*`. So does a client certificate, for which `user:mtls/*` is enough. Default: `user:*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(inner(length(min = 1, max = 256)))]
     #[garde(length(max = 64))]

@@ -53,8 +53,8 @@ pub struct Workflow {
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32))]
     pub max_undo_window: Option<String>,
     /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-    /// binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
-    /// is true in a new cluster.
+    /// binds its descendants, and turning it off needs approval. Default: inherited, else true, except below the
+    /// accepted deploys of a cluster from before 0.3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
     /// Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails,

@@ -171,6 +171,9 @@ pub struct ClusterGovernanceStatus {
     /// The cluster version.
     #[serde(default = "first_version")]
     pub cluster_version: u16,
+    /// The root admins who count as people only because cluster version 10 would otherwise have locked them out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept_admins: Vec<Principal>,
     /// The paths that have lost their `ConfigNamespace`, and whose roles will not end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub orphaned_paths: Vec<NamespacePath>,

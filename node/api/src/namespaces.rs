@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use self::settings::{FreezeSchema, NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
 use confman_core::cluster::ClusterRecord;
+use confman_core::effect::is_protected;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
@@ -154,9 +155,9 @@ impl NamespaceView {
 
     /// Fills in `protect_inherited`, the effective setting that depends on the defaults of `cluster`.
     #[must_use]
-    pub fn with_cluster_defaults(mut self, cluster: Option<&ClusterRecord>) -> Self {
+    pub fn with_cluster_defaults(mut self, lineage: &[Arc<ConfigNamespace>], cluster: Option<&ClusterRecord>) -> Self {
         if let Some(effective) = &mut self.effective {
-            effective.protect_inherited = cluster.map(|cluster| cluster.protects_inherited(effective.workflow));
+            effective.protect_inherited = cluster.map(|cluster| is_protected(lineage, cluster));
         }
         self
     }

@@ -62,6 +62,10 @@ pub struct ClusterRecord {
     pub layers_since: Option<u64>,
     #[serde(default, skip_serializing_if = "TimeResets::is_unused")]
     pub time_resets: TimeResets,
+    /// The namespaces that inherited accepted deploys when a cluster from before version 3 got
+    /// [`Feature::OnlyPeopleApprove`]. While they do, `workflow.protectInherited` stays off for them by default.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unprotected_paths: BTreeSet<NamespacePath>,
 }
 
 /// The cluster-wide governance that a `ConfmanCluster` declares: root admins, identity settings and delegations.
@@ -115,17 +119,24 @@ impl ClusterRecord {
         feature.is_in(self.version)
     }
 
-    /// Returns whether the cluster was created at version 3 or later. This is the default of
-    /// `workflow.protectInherited` and of a webhook's `values`, so an upgrade changes neither.
+    /// Returns whether the cluster was created at version 3 or later. This is the default of a webhook's `values`, and
+    /// before [`Feature::OnlyPeopleApprove`] that of `workflow.protectInherited`.
     pub fn has_version_3_defaults(&self) -> bool {
         self.initial_version >= Some(Feature::EffectiveViews.version())
     }
 
-    /// Returns `protectInherited` of the effective `workflow`, or the cluster's default if it is unset.
-    pub fn protects_inherited(&self, workflow: Workflow) -> bool {
+    /// Returns `protectInherited` of the effective `workflow`, or the cluster's default outside `unprotected_paths`.
+    pub(crate) fn protects_inherited(&self, workflow: Workflow) -> bool {
         workflow
             .protect_inherited
-            .unwrap_or_else(|| self.has_version_3_defaults())
+            .unwrap_or_else(|| self.has_version_3_defaults() || self.has(Feature::OnlyPeopleApprove))
+    }
+
+    /// Returns whether a change of an effective workflow may take the protection from its namespace or a descendant.
+    pub(crate) fn may_end_protection(&self, before: Workflow, after: Workflow) -> bool {
+        let is_unset = before.protect_inherited == Some(true) && after.protect_inherited.is_none();
+        (self.protects_inherited(before) && !self.protects_inherited(after))
+            || (is_unset && !self.unprotected_paths.is_empty())
     }
 
     /// Returns whether objects in `kubernetes_namespace` may declare the config namespace `path`.

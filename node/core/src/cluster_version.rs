@@ -139,7 +139,7 @@ pub enum Feature {
     SecretReaders,
     /// Deleting a `ConfigNamespace` ends the roles and webhooks that it declared, and opens no channel.
     EndedGrants,
-    /// Only a rule makes a client certificate a person, and clusters from before 0.3 get today's defaults.
+    /// Only a rule makes a client certificate a person, `İpek` is `ipek`, and clusters from before 0.3 get today's defaults.
     OnlyPeopleApprove,
     /// Retention that is set or edited removes every copy of a value. A new namespace needs approval for it only if there
     /// is history to remove.

@@ -26,6 +26,7 @@ use crate::value::{ConfigValue, ValueType};
 use crate::verdict::OverrideImpact;
 
 pub use self::compute::inheriting_descendants;
+pub(crate) use self::protection::find_deploy_heirs;
 pub use self::protection::is_protected;
 
 /// Maximum descendants that may inherit from a namespace whose values are changed.

@@ -8,6 +8,7 @@ mod forge;
 mod names;
 mod namesakes;
 mod people;
+mod rules;
 mod validate;
 
 use std::collections::BTreeMap;
@@ -21,6 +22,7 @@ pub use certificates::{is_spiffe_subject, spiffe_subject};
 pub use forge::{Forge, ForgeKind};
 pub(crate) use names::has_timestamped_session;
 pub use people::{NonPersonReason, aws_session_user};
+pub use rules::VersionRules;
 pub use validate::IdentityError;
 
 /// Realm of people who log in with a client certificate.
@@ -34,7 +36,7 @@ pub const ANONYMOUS_REALM: &str = "anonymous";
 pub struct Identity {
     /// Issuers of bearer tokens, at most [`Identity::MAX_ISSUERS`], each with a unique URL and realm.
     pub issuers: Vec<Issuer>,
-    /// PEM CA certificates whose client certificates authenticate people, in the realm [`CERTIFICATE_REALM`].
+    /// PEM CA certificates whose client certificates authenticate users, in the realm [`CERTIFICATE_REALM`].
     pub client_ca_pem: Option<String>,
     pub humans: HumanPatterns,
     /// Maps a login to the person behind it. Both must be users, and aliases cannot be chained.
@@ -42,7 +44,7 @@ pub struct Identity {
     /// Lets unauthenticated callers read, with the roles granted to `user:anonymous/anonymous`.
     pub anonymous_reads: bool,
     /// The platform whose rules decide which cloud identities are people. `None` only in clusters that were created at
-    /// version 1 and have not adopted a preset.
+    /// version 1 and have not adopted a preset. From cluster version 10, those have the rules of `Generic`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preset: Option<Preset>,
     /// Patterns of the AWS role ARNs whose session name identifies a person; at most [`Identity::MAX_PATTERNS`].
@@ -55,6 +57,8 @@ pub struct Identity {
     /// bootstrap sets it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub owner: Option<Principal>,
+    #[serde(skip)]
+    pub rules: VersionRules,
 }
 
 /// The platform that authenticates Kubernetes users. It decides which names are people without an explicit rule.

@@ -61,7 +61,7 @@ impl<'a> People<'a> {
     pub(crate) fn count<'s>(self, subjects: impl IntoIterator<Item = &'s Principal>) -> usize {
         let mut people = BTreeSet::new();
         for subject in subjects {
-            if subject.kind == PrincipalKind::Group {
+            if subject.kind == PrincipalKind::Group && self.identity.may_have_people(subject) {
                 return usize::MAX;
             }
             people.extend(self.find(subject));

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::cluster_version::Feature;
 use crate::identity::Identity;
 use crate::obstacles::{MIN_ROOT_ADMINS, People};
 use crate::principal::{Actor, Principal};
@@ -11,6 +12,20 @@ use crate::stored_text::{self, StoredText};
 /// Returns whether `admins` could review each other's changes. An owner with a shared login does not count.
 pub fn are_two_people<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
     People::by_exact_name(&identity.without_owner()).count(admins) >= MIN_ROOT_ADMINS
+}
+
+/// The root `admins` who stay people at [`Feature::OnlyPeopleApprove`], although its rules would demote them: all such
+/// admins, unless two others can certainly approve each other's changes. A group proves nothing, since it may be empty.
+pub fn admins_to_keep(admins: &BTreeSet<Principal>, identity: &Identity) -> BTreeSet<Principal> {
+    let strict = identity.clone().at_version(Feature::OnlyPeopleApprove.version());
+    let demoted = identity.find_demoted(admins);
+    let others: Vec<&Principal> = admins.difference(&demoted).filter(|it| strict.is_human(it)).collect();
+    let are_enough = People::new(&strict).count(others.iter().copied()) >= MIN_ROOT_ADMINS;
+    if are_enough && strict.check_comparable(&others).is_ok() {
+        BTreeSet::new()
+    } else {
+        demoted
+    }
 }
 
 /// Explains why root `admins` that seem to be two people may be one, who could never approve their own change.

@@ -82,8 +82,6 @@ impl Warning {
     pub const UNMEETABLE_RULE: &str = "UnmeetableRule";
     /// A change of settings withdrew an open request for the same settings.
     pub const REQUEST_WITHDRAWN: &str = "RequestWithdrawn";
-    /// The identity settings do not say which client certificates are people.
-    pub const CERTIFICATES_ARE_PEOPLE: &str = "CertificatesArePeople";
     /// A keyword of a schema never applies, or does not apply to the type of a key's value.
     pub const INEFFECTIVE_KEYWORD: &str = "IneffectiveKeyword";
     /// A schema makes an existing key secret, which takes it out of projections.

@@ -40,14 +40,6 @@ pub(super) fn root_admins_warning(request: &AdmissionRequest<'_>) -> Option<Stri
     translate::admins_warning(&governance)
 }
 
-/// Warns while every client certificate would count as a person.
-pub(super) fn certificates_warning(request: &AdmissionRequest<'_>) -> Option<String> {
-    let is_spec = request.resource.resource == "confmanclusters" && request.sub_resource.is_empty();
-    let cluster: ConfmanCluster = parse(request.object.filter(|_| is_spec)?).ok()?;
-    let governance = translate::cluster_governance(&cluster.spec).ok()?;
-    governance.identity.certificates_warning().map(str::to_owned)
-}
-
 /// Stamps the governance fields if they changed, and otherwise keeps the stored stamp.
 pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (old, new) = parse_old_and_new(request)?;

@@ -293,7 +293,6 @@ async fn handle_review(
     extra_warnings.append(&mut request.warnings.lock());
     extra_warnings.extend(confman_cluster::root_admins_warning(&request));
     extra_warnings.extend(confman_cluster::restore_warning(&request));
-    extra_warnings.extend(confman_cluster::certificates_warning(&request));
     extra_warnings.extend(config_namespace::expired_freeze_warning(&request));
     extra_warnings.extend(config_namespace::rollout_warnings(&request));
     let mut warnings: Vec<&str> = publish_request::rounding_warnings(&request);

@@ -41,7 +41,8 @@ pub(crate) fn submission_step<V: StateView>(
     caller: &Caller,
     reason: Option<StoredText>,
 ) -> RequestStep {
-    let has_other_login = identity.preset.is_some() && caller.login != *caller.principal();
+    let has_other_login =
+        caller.login != *caller.principal() && (identity.preset.is_some() || identity.has_strict_rules());
     // A SPIFFE ID marks the requester as a machine, so it is recorded with or without an identity preset.
     let spiffe_ids = caller.actor.groups.iter().filter(|group| is_spiffe_subject(group));
     RequestStep {

@@ -1,17 +1,44 @@
 //! Implements `workflow.protectInherited`: the approvals and freezes that affected namespaces impose on
 //! an edit in an ancestor.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::compute::inheriting_descendants;
 use super::{Effect, ViewEffect};
 use crate::cluster::ClusterRecord;
+use crate::deploy_scope::DeployScopes;
 use crate::hold::{Hold, freeze_at};
-use crate::ids::Timestamp;
-use crate::namespace::{ConfigNamespace, Workflow, effective_workflow, iter_lineage};
+use crate::ids::{NamespacePath, Timestamp};
+use crate::namespace::{ConfigNamespace, Workflow, effective_workflow, inheritance_chain, iter_lineage};
+use crate::state::StateView;
 
 /// True if the approvals and freezes of the first namespace of `lineage` also apply to the values that it inherits.
 pub fn is_protected(lineage: &[Arc<ConfigNamespace>], cluster: &ClusterRecord) -> bool {
-    cluster.protects_inherited(effective_workflow(iter_lineage(lineage)))
+    let workflow = effective_workflow(iter_lineage(lineage));
+    let keeps_old_default = workflow.protect_inherited.is_none()
+        && lineage
+            .first()
+            .is_some_and(|own| cluster.unprotected_paths.contains(&own.path))
+        && inheritance_chain(iter_lineage(lineage)).skip(1).any(accepts_deploys);
+    cluster.protects_inherited(workflow) && !keeps_old_default
+}
+
+/// The namespaces that inherit from one that accepts deploys, and so could block those if they were protected.
+pub(crate) fn find_deploy_heirs<V: StateView>(view: &V) -> Result<BTreeSet<NamespacePath>, V::Error> {
+    let root = NamespacePath::root();
+    let mut heirs = BTreeSet::new();
+    for namespace in view.namespace(&root)?.into_iter().chain(view.namespaces_below(&root)?) {
+        if accepts_deploys(&namespace) {
+            let descendants = inheriting_descendants(view, &namespace.path)?;
+            heirs.extend(descendants.iter().map(|it| it.path.clone()));
+        }
+    }
+    Ok(heirs)
+}
+
+fn accepts_deploys(namespace: &ConfigNamespace) -> bool {
+    !DeployScopes::from_labels(&namespace.settings.labels).0.is_empty()
 }
 
 impl ViewEffect {

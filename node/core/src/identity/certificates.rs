@@ -36,21 +36,24 @@ fn certificate_user(name: &str) -> Principal {
     }
 }
 
+/// Returns whether a pattern of `humans.include` is about client certificates, as `user:mtls/*` is.
+pub(super) fn is_certificate_pattern(pattern: &str) -> bool {
+    let subject = pattern.split_once(':').map(|(_, subject)| subject);
+    subject
+        .and_then(|it| it.split_once('/'))
+        .is_some_and(|(realm, _)| realm == CERTIFICATE_REALM)
+}
+
 impl Identity {
-    /// Returns a warning if any common name counts as a person although no pattern says so for certificates.
-    pub fn certificates_warning(&self) -> Option<&'static str> {
-        let names_machines = self
-            .humans
-            .exclude
-            .iter()
-            .any(|pattern| pattern.starts_with("user:mtls/"));
-        let all_are_people = self.humans.include.iter().any(|pattern| pattern == "user:mtls/*");
-        let is_undecided = !names_machines && !all_are_people && self.is_human(&certificate_user("anyone"));
-        (self.client_ca_pem.is_some() && is_undecided).then_some(
-            "client certificates count as people, so two services could publish alone. Add the machines to \
-             identity.humans.exclude, as in user:mtls/svc-*, or user:mtls/* to identity.humans.include if all are \
-             people",
-        )
+    /// Returns whether a member of `group` may be a person. In an organisation of certificates, that takes a rule.
+    pub(crate) fn may_have_people(&self, group: &Principal) -> bool {
+        if group.realm != CERTIFICATE_REALM || !self.has_strict_rules() || self.rules.kept_admins.contains(group) {
+            return true;
+        }
+        let spans_realms = |pattern: &str| pattern.contains(":*") && pattern != "user:*";
+        let mut patterns = self.humans.include.iter();
+        patterns.any(|pattern| is_certificate_pattern(pattern) || spans_realms(pattern))
+            || self.aliases.keys().any(|login| login.realm == CERTIFICATE_REALM)
     }
 }
 
@@ -61,9 +64,14 @@ mod tests {
     use super::*;
     use crate::identity::NonPersonReason;
 
+    fn including(patterns: &[&str]) -> Identity {
+        serde_json::from_value(json!({"preset": "Generic", "humans": {"include": patterns}})).expect("an identity")
+    }
+
     #[test]
     fn spiffe_id_marks_a_machine_but_an_organisation_cannot() {
-        let check = |group: Principal| Identity::default().check_person(&certificate_user("web"), &[group].into());
+        let identity = including(&["user:mtls/*"]);
+        let check = |group: Principal| identity.check_person(&certificate_user("web"), &[group].into());
         let long = format!("spiffe://corp/{}", "a".repeat(300));
         for uri in ["spiffe://corp/web", "SPIFFE://corp/web", long.as_str()] {
             let subject = spiffe_subject(uri).expect("a SPIFFE ID");
@@ -78,18 +86,24 @@ mod tests {
     }
 
     #[test]
-    fn certificates_warn_until_patterns_say_who_is_a_person() {
-        assert_eq!(Identity::default().certificates_warning(), None);
-        for (humans, warns) in [
-            (json!({}), true),
-            (json!({"include": ["user:*", "group:mtls/staff"]}), true),
-            (json!({"include": ["user:corp/*", "group:mtls/staff"]}), false),
-            (json!({"include": ["user:*", "user:mtls/*"]}), false),
-            (json!({"exclude": ["user:mtls/svc-*"]}), false),
+    fn certificate_is_a_machine_unless_a_rule_names_it() {
+        let login = certificate_user("ada@example.com");
+        let staff = Principal::parse("group:mtls/staff").expect("a group");
+        for (pattern, is_person) in [
+            ("user:*", false),
+            ("user:corp/*", false),
+            ("group:corp/staff", false),
+            ("user:mtls/*", true),
+            ("user:mtls/ada@example.com", true),
+            ("user:*@example.com", true),
+            ("group:mtls/staff", true),
         ] {
-            let settings = json!({"clientCaPem": "PEM", "humans": humans});
-            let identity: Identity = serde_json::from_value(settings).expect("an identity");
-            assert_eq!(identity.certificates_warning().is_some(), warns, "{humans}");
+            let identity = including(&["user:*", pattern]);
+            let groups = [staff.clone()].into();
+            assert_eq!(identity.check_person(&login, &groups).is_ok(), is_person, "{pattern}");
+            assert_eq!(identity.may_have_people(&staff), is_person, "{pattern}");
+            assert!(identity.reads_as_person(&login, &groups), "{pattern}");
+            assert!(identity.at_version(9).is_human(&login), "{pattern}");
         }
     }
 }

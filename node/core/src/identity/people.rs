@@ -7,8 +7,9 @@ use std::fmt;
 
 use serde_json::json;
 
+use super::certificates::is_certificate_pattern;
 use super::names::{self, AssumedRole};
-use super::{ANONYMOUS_REALM, Identity, IssuerSubjects, Preset, glob_matches, is_spiffe_subject};
+use super::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity, IssuerSubjects, Preset, glob_matches, is_spiffe_subject};
 use crate::principal::{Actor, KUBERNETES_REALM, Principal, PrincipalKind};
 
 /// The default of `humans.include`.
@@ -30,7 +31,7 @@ pub enum NonPersonReason {
     GeneratedSession,
     /// `humans.include` does not match this subject.
     NotIncluded(Principal),
-    /// Both people and machines can have such a name, and `humans.include` has no explicit rule for it.
+    /// Both people and machines can have such a name or a client certificate, and `humans.include` has no explicit rule for it.
     Ambiguous {
         subject: Principal,
         /// Whether `humans.include` has the default pattern, which a new list must repeat.
@@ -71,6 +72,13 @@ impl fmt::Display for NonPersonReason {
             Self::NotIncluded(subject) => write!(
                 formatter,
                 "identity.humans.include does not match it. If it is a person, {ADD_TO_IDENTITY_HINT} humans: {{include: [{}]}}",
+                json!(subject)
+            ),
+            Self::Ambiguous { subject, has_default } if subject.realm == CERTIFICATE_REALM => write!(
+                formatter,
+                "a client certificate is a machine unless a rule names it or its organisation. To count it as a \
+                 person, {ADD_TO_IDENTITY_HINT} humans: {{include: [{}{}]}}",
+                if *has_default { "\"user:*\", " } else { "" },
                 json!(subject)
             ),
             Self::Ambiguous { subject, has_default } => write!(
@@ -118,13 +126,8 @@ impl Identity {
 
     /// The user named by a session of a trusted AWS role.
     pub(super) fn session_user(&self, login: &Principal) -> Option<Principal> {
-        let session = self.assumed_role(login)?;
+        let session = self.preset.and_then(|_| assumed_role(login))?;
         (self.trusts_role(&session) && session.has_personal_name()).then(|| Principal::user(&session.user_name()))
-    }
-
-    fn assumed_role<'a>(&self, login: &'a Principal) -> Option<AssumedRole<'a>> {
-        let applies = self.preset.is_some() && login.kind == PrincipalKind::User && login.realm == KUBERNETES_REALM;
-        applies.then(|| AssumedRole::parse(&login.name)).flatten()
     }
 
     fn trusted_roles(&self) -> impl Iterator<Item = &str> {
@@ -146,12 +149,27 @@ impl Identity {
         if groups.iter().any(is_spiffe_subject) {
             return Err(NonPersonReason::Machine);
         }
+        self.check_login(login, groups, self.has_strict_rules() && !self.is_kept(login, groups))
+    }
+
+    /// Returns whether `login` gets the live values during a rollout. The strict rules change nothing that is served.
+    pub fn reads_as_person(&self, login: &Principal, groups: &BTreeSet<Principal>) -> bool {
+        !groups.iter().any(is_spiffe_subject) && self.check_login(login, groups, false).is_ok()
+    }
+
+    fn check_login(
+        &self,
+        login: &Principal,
+        groups: &BTreeSet<Principal>,
+        is_strict: bool,
+    ) -> Result<(), NonPersonReason> {
         if self.is_owner(login) {
             return Ok(());
         }
 
         let person = self.person_of(login);
-        if let Some(session) = self.assumed_role(login) {
+        let preset = self.preset.or(is_strict.then_some(Preset::Generic));
+        if let Some(session) = preset.and_then(|_| assumed_role(login)) {
             if !self.trusts_role(&session) {
                 return Err(NonPersonReason::UntrustedRole(session.role));
             }
@@ -160,9 +178,9 @@ impl Identity {
             }
         }
 
-        self.check_name_can_be_person(&person)?;
-        if self.preset.is_some() && *person != *login {
-            self.check_name_can_be_person(login)?;
+        self.check_name_can_be_person(&person, preset)?;
+        if preset.is_some() && *person != *login {
+            self.check_name_can_be_person(login, preset)?;
         }
 
         let subject = person.to_string();
@@ -171,7 +189,7 @@ impl Identity {
             return Err(NonPersonReason::Excluded(pattern.clone()));
         }
 
-        if self.people_groups(groups).next().is_some() {
+        if groups.iter().any(|group| self.includes_group(group)) {
             return Ok(());
         }
         let included: Vec<&String> = self.humans.include.iter().filter(matches).collect();
@@ -181,8 +199,11 @@ impl Identity {
 
         // Accept the name unless it is ambiguous and no explicit rule covers it. An alias or a trusted AWS role counts
         // as an explicit rule.
-        if *person != *login || !self.is_ambiguous(login) || included.iter().any(|pattern| is_explicit_pattern(pattern))
-        {
+        let is_unnamed_certificate = is_strict
+            && login.realm == CERTIFICATE_REALM
+            && !included.iter().any(|pattern| is_certificate_pattern(pattern));
+        let needs_rule = is_unnamed_certificate || preset.is_some_and(|preset| is_ambiguous(preset, login));
+        if *person != *login || !needs_rule || included.iter().any(|pattern| is_explicit_pattern(pattern)) {
             return Ok(());
         }
 
@@ -196,12 +217,12 @@ impl Identity {
     }
 
     /// Rejects names that no setting can turn into a person.
-    fn check_name_can_be_person(&self, user: &Principal) -> Result<(), NonPersonReason> {
+    fn check_name_can_be_person(&self, user: &Principal, preset: Option<Preset>) -> Result<(), NonPersonReason> {
         let is_system = user.realm == KUBERNETES_REALM && user.name.starts_with("system:");
         if user.kind != PrincipalKind::User || user.realm == ANONYMOUS_REALM || is_system {
             return Err(NonPersonReason::Machine);
         }
-        let has_preset = self.preset.is_some();
+        let has_preset = preset.is_some();
         let mut issuers = self.issuers.iter().filter(|issuer| issuer.realm == user.realm);
         if issuers.any(|issuer| {
             issuer.subjects == IssuerSubjects::Machines
@@ -220,26 +241,25 @@ impl Identity {
         Ok(())
     }
 
-    fn is_ambiguous(&self, login: &Principal) -> bool {
-        self.preset.is_some_and(|preset| {
-            names::is_ambiguous(&login.name)
-                || (login.realm == KUBERNETES_REALM && !names::is_person_name(preset, &login.name))
-        })
+    fn includes_group(&self, group: &Principal) -> bool {
+        let mut patterns = self.humans.group_patterns();
+        patterns.any(|pattern| glob_matches(pattern, &group.to_string()))
     }
 
-    /// The subset of `groups` whose members `humans.include` counts as people.
+    /// The subset of `groups` that can make their members people: those in `humans.include`, and the kept admins.
     pub(crate) fn people_groups<'a>(&'a self, groups: &'a BTreeSet<Principal>) -> impl Iterator<Item = &'a Principal> {
-        groups.iter().filter(|group| {
-            let mut patterns = self.humans.group_patterns();
-            patterns.any(|pattern| glob_matches(pattern, &group.to_string()))
-        })
+        groups
+            .iter()
+            .filter(move |group| self.includes_group(group) || self.rules.kept_admins.contains(*group))
     }
 
     /// Returns whether the role subject could be a person, either by its name or through a group, alias or AWS session
     /// that is only known at login.
     pub fn may_be_human(&self, subject: &Principal) -> bool {
         let has_group_rule = self.humans.group_patterns().next().is_some();
-        match self.check_person(subject, &BTreeSet::new()) {
+        let may_contain = |kept: &&Principal| kept.kind == PrincipalKind::Group && kept.realm == subject.realm;
+        let kept_groups: BTreeSet<Principal> = self.rules.kept_admins.iter().filter(may_contain).cloned().collect();
+        match self.check_person(subject, &kept_groups) {
             Ok(()) => true,
             Err(NonPersonReason::NotIncluded(_)) => has_group_rule,
             Err(NonPersonReason::Ambiguous { .. } | NonPersonReason::CustomName(_)) => {
@@ -254,13 +274,28 @@ impl Identity {
         }
     }
 
-    /// Explains, in a sentence, why the first user among `subjects` who cannot be a person is not one.
+    /// Explains, in a sentence, why the first user or group among `subjects` that cannot be a person is not one.
     pub fn explain_non_person<'a>(&self, subjects: impl IntoIterator<Item = &'a Principal>) -> Option<String> {
+        let reason_against = |subject: &Principal| match subject.kind {
+            PrincipalKind::User if !self.may_be_human(subject) => self.check_person(subject, &BTreeSet::new()).err(),
+            PrincipalKind::Group if !self.may_have_people(subject) => Some(NonPersonReason::Ambiguous {
+                subject: subject.clone(),
+                has_default: self.humans.include.iter().any(|pattern| pattern == ALL_USERS),
+            }),
+            PrincipalKind::User | PrincipalKind::Group | PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => None,
+        };
         let mut subjects = subjects.into_iter();
-        let user = subjects.find(|subject| subject.kind == PrincipalKind::User && !self.may_be_human(subject))?;
-        let reason = self.check_person(user, &BTreeSet::new()).err()?;
-        Some(format!("{user} is not a person: {reason}"))
+        subjects.find_map(|subject| Some(format!("{subject} is not a person: {}", reason_against(subject)?)))
     }
+}
+
+fn assumed_role(login: &Principal) -> Option<AssumedRole<'_>> {
+    let applies = login.kind == PrincipalKind::User && login.realm == KUBERNETES_REALM;
+    applies.then(|| AssumedRole::parse(&login.name)).flatten()
+}
+
+fn is_ambiguous(preset: Preset, login: &Principal) -> bool {
+    names::is_ambiguous(&login.name) || (login.realm == KUBERNETES_REALM && !names::is_person_name(preset, &login.name))
 }
 
 /// Returns whether a pattern constrains the name, unlike `user:*` and `user:REALM/*`.

@@ -40,7 +40,7 @@ fn default_identity_is_valid_and_trusts_nobody() {
 #[test]
 fn default_excludes_system_and_break_glass_users() {
     let identity = Identity::default();
-    for person in ["user:ada", "user:corp/ada", "user:mtls/ada", "user:corp/a/b"] {
+    for person in ["user:ada", "user:corp/ada", "user:corp/a/b"] {
         assert!(identity.is_human(&login(person)), "{person}");
     }
     for machine in [
@@ -49,6 +49,8 @@ fn default_excludes_system_and_break_glass_users() {
         "user:kubernetes-admin",
         "user:corp/kubernetes-admin",
         "user:anonymous/anonymous",
+        "user:mtls/ada",
+        "user:ci@proj.iam.gserviceaccount.com",
         "group:team-a",
         "serviceaccount:apps/web",
         "key:reader",
@@ -100,8 +102,10 @@ fn patterns_select_people_but_never_machines() {
 #[test]
 fn alias_target_decides_whether_login_is_person() {
     let identity = with_aliases(&[("user:kubernetes-admin", "user:ada"), ("user:bob", "user:system:bot")]);
-    assert!(identity.is_human(&login("user:kubernetes-admin")));
     assert!(!identity.is_human(&login("user:bob")));
+    // With the rules of a preset, no alias makes a shared credential a person.
+    assert!(!identity.is_human(&login("user:kubernetes-admin")));
+    assert!(identity.at_version(9).is_human(&login("user:kubernetes-admin")));
 }
 
 #[test]

@@ -31,8 +31,12 @@ pub(crate) fn find(change: &GovernanceChange, namespace: &ConfigNamespace, ident
         GovernanceChange::Identity(_) => admins_in(&namespace.settings),
         GovernanceChange::Entry { .. } | GovernanceChange::StampKey(_) | GovernanceChange::Erasure(_) => None,
     };
-    let admins = admins.filter(|admins| are_two_people(admins, change.identity().unwrap_or(identity)));
+    let admins = admins.filter(|admins| are_two_people(admins, &identity_after(change, identity)));
     admins.unwrap_or_default()
+}
+
+fn identity_after(change: &GovernanceChange, identity: &Identity) -> Identity {
+    change.identity().unwrap_or(identity).in_place_of(identity)
 }
 
 impl PublishRequest {
@@ -46,7 +50,7 @@ impl PublishRequest {
 pub(super) fn identity_for<'a>(request: &PublishRequest, identity: &'a Identity) -> Cow<'a, Identity> {
     match &request.subject {
         Subject::Governance(change) if !request.requirements.new_root_admins.is_empty() => {
-            Cow::Owned(change.identity().unwrap_or(identity).without_owner())
+            Cow::Owned(identity_after(change, identity).without_owner())
         }
         Subject::Governance(_) | Subject::Key(_) => Cow::Borrowed(identity),
     }

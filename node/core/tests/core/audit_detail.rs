@@ -120,9 +120,9 @@ fn withdrawal_cannot_pass_for_an_amendment() {
 
 #[test]
 fn name_with_a_separator_is_no_part_of_the_text() {
-    // Without a preset, as in a cluster from version 1, such a name is a person.
+    // Without a preset, as in a cluster from version 1, such a name is a person up to version 9.
     let mut world = World::created_at(1, workflow(2));
-    world.raise_version(NEWEST_VERSION);
+    world.raise_version(9);
     submit(&mut world, "a reason");
     let mut statement = world.review_statement("bob", "r1", Decision::Approve);
     statement.user.username = subject(ODD_NAME).name;
@@ -206,8 +206,8 @@ fn abort_keeps_the_publishers_text_apart_and_has_an_outcome() {
 
 #[test]
 fn names_in_rollouts_and_activations_are_escaped_from_version_five() {
-    for (version, colon) in [(4, ":"), (5, "%3A"), (NEWEST_VERSION, "%3A")] {
-        // Without a preset, as in a cluster from version 1, `ops:` is a person.
+    for (version, colon) in [(4, ":"), (5, "%3A"), (9, "%3A")] {
+        // Without a preset, as in a cluster from version 1, `ops:` is a person up to version 9.
         let steps = format!(
             "operator initialises c1 admins=root,ruth version=1; operator raises {version}
             root makes /p editor=ada publisher=bob,user:ops:; root makes /p/eu rollout stage-name=eu: => declared *

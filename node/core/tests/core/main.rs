@@ -41,6 +41,7 @@ mod rollout_settings;
 mod scenario;
 mod scenarios;
 mod stamps;
+mod stricter_defaults;
 mod sweeps;
 mod transitions;
 mod values;

@@ -96,6 +96,26 @@ fn aliases_are_found_in_any_spelling_and_tell_namesakes_apart() {
 }
 
 #[test]
+fn case_pairs_of_single_languages_are_one_name_from_version_ten() {
+    for (one, other, at_nine, at_ten) in [
+        ("ipek", "İpek", false, true),
+        ("ipek", "İPEK", false, true),
+        ("i\u{307}pek", "IPEK", false, true),
+        ("ışık", "IŞIK", true, true),
+        ("Ìnas", "i\u{307}\u{300}nas", false, true),
+        ("Νίκος@example.com", "ΝΙΚΟΣ@example.com", false, true),
+        ("Αθηνά", "Αθήνα", false, false),
+        ("żak", "ZAK", false, false),
+        ("ėgle", "egle", false, false),
+        ("íñigo", "IÑIGO", false, false),
+    ] {
+        let (one, other) = (Principal::user(one), Principal::user(other));
+        let found = [9, 10].map(|version| Identity::default().at_version(version).may_be_same_person(&one, &other));
+        assert_eq!(found, [at_nine, at_ten], "{one} and {other}");
+    }
+}
+
+#[test]
 fn two_spellings_are_not_two_root_admins() {
     let bootstrap = |version: u16, admins: &[&str]| {
         let command = initialise_at(version, "c1", admins, Workflow::REVIEWED, None);

@@ -49,6 +49,7 @@ impl Oracle {
     pub(crate) fn check_entry(&mut self, entry: &LoggedProposal) {
         if let Command::RaiseClusterVersion(command) = &entry.proposal.command {
             self.version = command.to;
+            self.protects_inherited |= self.version >= 10;
             return;
         }
         let (Ok(outcome), true) = (&entry.applied.result, changes_governed_state(&entry.applied)) else {

@@ -5,10 +5,9 @@ use axum::body::Body;
 use confman_api::problem::Problem;
 use confman_core::access::Action;
 use confman_core::identity::Identity;
-use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::ids::NamespacePath;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, SetIdentity};
-use confman_core::warning::Warning;
 use http::{Response, StatusCode};
 
 use super::write;
@@ -36,11 +35,5 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     if let Outcome::IdentitySet = result.outcome {
         return write::json_response(StatusCode::OK, &identity, result.index);
     }
-    write::pending_response_with(result, certificates_warning(&identity).into_iter().collect())
-}
-
-fn certificates_warning(identity: &Identity) -> Option<Warning> {
-    let message = identity.certificates_warning()?.to_owned();
-    let field = ConfigKey::parse("humans").ok()?;
-    Some(Warning::new(Warning::CERTIFICATES_ARE_PEOPLE, &field, message))
+    write::pending_response(result)
 }

@@ -143,6 +143,7 @@ pub(crate) async fn read_cluster_status(app: &App) -> Result<Response<Body>, Pro
         governance: ClusterGovernance::in_force(&cluster, &root),
         governance_stamp: cluster.governance_stamp,
         cluster_version: cluster.version,
+        kept_admins: cluster.identity.rules.kept_admins.iter().cloned().collect(),
         pending: pending.map_err(|error| storage_problem(&error))?,
     })
 }

@@ -85,7 +85,8 @@ fn namespace_view(
     cluster: Option<&ClusterRecord>,
 ) -> NamespaceView {
     let lineage = lineage(namespaces, &namespace.path);
-    let mut view = NamespaceView::with_effective_settings(namespace, &lineage, now()).with_cluster_defaults(cluster);
+    let mut view =
+        NamespaceView::with_effective_settings(namespace, &lineage, now()).with_cluster_defaults(&lineage, cluster);
     if let Some((effective, cluster)) = view.effective.as_mut().zip(cluster) {
         effective.warnings = warnings::unmeetable_rules(&lineage, cluster);
     }

@@ -532,6 +532,7 @@ pub fn cluster_record() -> ClusterRecord {
         sweeps: confman_core::sweep::Sweeps::default(),
         layers_since: None,
         time_resets: confman_core::log_time::TimeResets::default(),
+        unprotected_paths: BTreeSet::new(),
     }
 }
 

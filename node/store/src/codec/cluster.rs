@@ -1,7 +1,7 @@
 //! Protobuf conversions for the cluster record, stamp keys and used nonces.
 
 use confman_core::cluster::{ClusterRecord, FIRST_VERSION, StampKey};
-use confman_core::identity::Identity;
+use confman_core::identity::{Identity, VersionRules};
 use confman_core::ids::{RequestId, Timestamp};
 
 use super::document::{decode_json_list, decode_optional_json};
@@ -32,7 +32,9 @@ impl Record for ClusterRecord {
             sweeps,
             layers_since,
             time_resets,
+            unprotected_paths,
         } = self;
+        let kept_admins = &identity.rules.kept_admins;
         ClusterRecordBody {
             cluster_id: cluster_id.to_string(),
             kubernetes_namespace: kubernetes_namespace.clone(),
@@ -49,18 +51,27 @@ impl Record for ClusterRecord {
             layers_since: *layers_since,
             time_resets: (!time_resets.is_unused()).then(|| DocumentBody::from_value(time_resets)),
             sweeps: (!sweeps.is_unused()).then(|| DocumentBody::from_value(sweeps)),
+            kept_admins: (!kept_admins.is_empty()).then(|| DocumentBody::from_value(kept_admins)),
+            unprotected_paths: (!unprotected_paths.is_empty()).then(|| DocumentBody::from_value(unprotected_paths)),
         }
     }
 
     fn from_body(body: ClusterRecordBody) -> Result<Self, CodecError> {
+        let version = decode_optional_u16(body.version, "cluster.version")?.unwrap_or(FIRST_VERSION);
+        let mut identity: Identity =
+            decode_optional_json(body.identity.as_ref(), "cluster.identity")?.unwrap_or_default();
+        identity.rules = VersionRules {
+            cluster_version: version,
+            kept_admins: decode_optional_json(body.kept_admins.as_ref(), "cluster.keptAdmins")?.unwrap_or_default(),
+        };
         Ok(Self {
             cluster_id: parse_id(&body.cluster_id, "cluster.clusterId")?,
             kubernetes_namespace: body.kubernetes_namespace,
             name: body.name,
             initialised_at: decode_time(body.initialised_at),
-            identity: decode_optional_json(body.identity.as_ref(), "cluster.identity")?.unwrap_or_default(),
+            identity,
             recoveries: decode_json_list(&body.recoveries, "cluster.recoveries")?,
-            version: decode_optional_u16(body.version, "cluster.version")?.unwrap_or(FIRST_VERSION),
+            version,
             delegations: decode_optional_json(body.delegations.as_ref(), "cluster.delegations")?.unwrap_or_default(),
             governance_stamp: decode_optional_digest(body.governance_stamp.as_deref(), "cluster.governanceStamp")?,
             governance_request: parse_optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
@@ -69,6 +80,8 @@ impl Record for ClusterRecord {
             layers_since: body.layers_since,
             time_resets: decode_optional_json(body.time_resets.as_ref(), "cluster.timeResets")?.unwrap_or_default(),
             sweeps: decode_optional_json(body.sweeps.as_ref(), "cluster.sweeps")?.unwrap_or_default(),
+            unprotected_paths: decode_optional_json(body.unprotected_paths.as_ref(), "cluster.unprotectedPaths")?
+                .unwrap_or_default(),
         })
     }
 

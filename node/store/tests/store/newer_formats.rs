@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use confman_core::cluster::ClusterRecord;
+use confman_core::ids::NamespacePath;
+use confman_core::principal::Principal;
 use confman_core::proposal::{Command, RaiseClusterVersion};
 use confman_store::codec::{SUPPORTED_CLUSTER_VERSION, decode, encode};
 use confman_store::keys::{self, Family};
@@ -67,6 +69,19 @@ fn upgraded_cluster_record_is_rejected() {
     let error = read(SUPPORTED_CLUSTER_VERSION + 1).expect_err("a newer version");
     assert!(matches!(error, CodecError::NewerClusterVersion { .. }), "{error}");
     assert!(error.to_string().contains("members cannot be downgraded"), "{error}");
+}
+
+/// Equality ignores the rules, so no other round trip would notice their loss.
+#[test]
+fn cluster_record_keeps_the_rules_of_its_identity() {
+    let mut record = cluster_record();
+    record.version = SUPPORTED_CLUSTER_VERSION;
+    record.identity.rules.kept_admins.insert(Principal::group("admins"));
+    record.unprotected_paths.insert(NamespacePath::root());
+    let read = decode::<ClusterRecord>(encode(&record).into()).expect("a record");
+    assert_eq!(read, record);
+    assert_eq!(read.identity.rules.cluster_version, SUPPORTED_CLUSTER_VERSION);
+    assert_eq!(read.identity.rules.kept_admins, record.identity.rules.kept_admins);
 }
 
 /// Replaces a row in a closed database, and returns its previous value.

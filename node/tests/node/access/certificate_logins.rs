@@ -56,6 +56,8 @@ impl TlsCluster {
             client_ca_pem: Some(user_ca.certificate()),
             ..Identity::default()
         };
+        let people = ["user:mtls/root", "user:mtls/ada", "user:mtls/bob", "user:mtls/web"];
+        body.identity.humans.include.extend(people.map(str::to_owned));
         cluster.bootstrap(&body).await;
         Self {
             cluster,
@@ -117,6 +119,9 @@ async fn certificate_users_can_review_and_others_are_rejected() {
     let refused = tls_cluster.send(&service, Method::POST, &path, decision.clone()).await;
     assert_eq!(refused.expect("an answer").status(), 403);
     assert!(tls_cluster.cluster.log(0).contains("notHuman"));
+    let unnamed = tls_cluster.client(Some(&user_certificate(&user_ca, "billing", "team-a")));
+    let refused = tls_cluster.send(&unnamed, Method::POST, &path, decision.clone()).await;
+    assert_eq!(refused.expect("an answer").status(), 403);
     let approved = tls_cluster.send(&bob, Method::POST, &path, decision).await;
     let approved: Value = approved.expect("an answer").json().await.expect("a request");
     assert_eq!(approved["state"], "Published", "{approved}");

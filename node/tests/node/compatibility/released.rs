@@ -276,9 +276,6 @@ async fn released_log_replays_to_same_state_at_newest_cluster_version() {
         cluster.kill(0);
         start(&mut cluster).await;
         assert_unchanged_and_usable(&recording, &cluster).await;
-        if recording.release.cluster_version == 2 {
-            version_two::protect_after_upgrade(&recording, &cluster).await;
-        }
     }
 }
 

@@ -16,6 +16,7 @@ mod rbac;
 mod rollouts;
 mod schemas;
 mod storage;
+mod stricter_defaults;
 mod tls;
 mod workloads;
 

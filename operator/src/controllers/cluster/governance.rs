@@ -391,6 +391,7 @@ mod tests {
                 governance_stamp: active_stamp,
                 pending: None,
                 cluster_version: confman_api::cluster_version::MIN_SERVING_VERSION,
+                kept_admins: Vec::new(),
             },
             refused_reviews: Vec::new(),
             approvers: BTreeSet::new(),
@@ -398,6 +399,24 @@ mod tests {
             drifted_fields: None,
             signing_failure: None,
         }
+    }
+
+    #[test]
+    fn identity_rules_name_kept_admins_and_the_way_out() {
+        let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": "demo"},
+            "spec": {"image": "node", "rootAdmins": []}});
+        let cluster: ConfmanCluster = serde_json::from_value(object).expect("a cluster");
+        let mut live = result_with_stamp(None).live;
+        (live.governance, live.cluster_version) = (governance_with_admins(&["ann", "amy"]), 10);
+        assert_eq!(identity::rules_condition(&cluster, &live).status, "True");
+
+        live.kept_admins = vec![Principal::group("admins")];
+        let ConditionSpec { reason, message, .. } = identity::rules_condition(&cluster, &live);
+        assert_eq!(reason, "LegacyRules");
+        assert!(
+            message.contains("group:admins") && message.contains("choose a preset"),
+            "{message}"
+        );
     }
 
     #[test]

@@ -1,19 +1,25 @@
 //! The `IdentityRules` and `ReviewOff` conditions: whether the cluster ensures that a second person approves.
 
-use confman_api::internal::ClusterGovernanceStatus;
+use confman_api::cluster_version::Feature;
+use confman_api::internal::{ClusterGovernance, ClusterGovernanceStatus, Preset};
 use confman_crds::{ConfmanCluster, ENABLE_REVIEW_ANNOTATION, REVIEW_OFF};
 use confman_translate::admins_warning;
 use kube::ResourceExt as _;
 
 use crate::reason::Reason;
-use crate::runtime::conditions::ConditionSpec;
+use crate::runtime::conditions::{ConditionSpec, format_list};
 
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
 /// A stored `spec.rootAdmins` with this field manager was written to turn review on at once, and has no annotation for that.
 const IMMEDIATE_FIELD_MANAGER: &str = "kubectl-confman";
 
 pub(super) fn rules_condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> ConditionSpec {
-    let Some(preset) = live.governance.identity.preset else {
+    if !live.kept_admins.is_empty() {
+        let message = describe_kept_admins(cluster, live);
+        return Reason::LegacyRules.with(message).condition(IDENTITY_RULES, "False");
+    }
+    let default = (live.cluster_version >= Feature::OnlyPeopleApprove.version()).then_some(Preset::Generic);
+    let Some(preset) = live.governance.identity.preset.or(default) else {
         let message = format!(
             "AWS role sessions, cloud service accounts and shared admin credentials count as people, so one person or two \
              pipelines can publish alone. To fix this, choose a preset (Generic, EKS, GKE, AKS or OpenShift) and have a \
@@ -22,12 +28,34 @@ pub(super) fn rules_condition(cluster: &ConfmanCluster, live: &ClusterGovernance
         );
         return Reason::LegacyRules.with(message).condition(IDENTITY_RULES, "False");
     };
-    match admins_warning(&live.governance) {
+    let governance = ClusterGovernance {
+        identity: live.governance.identity.clone().at_version(live.cluster_version),
+        ..live.governance.clone()
+    };
+    match admins_warning(&governance) {
         Some(warning) => Reason::TooFewAdmins.with(warning).condition(IDENTITY_RULES, "False"),
         None => Reason::Enforced
             .with(format!("only people approve, by the {preset} preset"))
             .condition(IDENTITY_RULES, "True"),
     }
+}
+
+fn describe_kept_admins(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> String {
+    let admins = format_list(live.kept_admins.iter().map(ToString::to_string));
+    let way_out = if live.governance.identity.preset.is_some() {
+        "add those who are people to spec.identity.humans.include, or give each an alias if two names differ only \
+         in case. Remove the others from spec.rootAdmins"
+            .to_owned()
+    } else {
+        format!(
+            "choose a preset (Generic, EKS, GKE, AKS or OpenShift): {}",
+            set_preset_command(cluster, "PRESET")
+        )
+    };
+    format!(
+        "these root admins count as people by the rules from before cluster version 10, which could otherwise have \
+         locked them out: {admins}. A machine among them can approve. To end that, {way_out}"
+    )
 }
 
 pub(super) fn review_off_condition(live: &ClusterGovernanceStatus) -> Option<ConditionSpec> {

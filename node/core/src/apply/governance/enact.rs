@@ -178,7 +178,7 @@ pub(crate) fn apply_identity<V: StateView>(
         Some(Digest::of_canonical(&cluster.identity)),
         Some(Digest::of_canonical(identity)),
     );
-    cluster.identity = identity.clone();
+    cluster.identity = identity.in_place_of(&cluster.identity);
     cluster.identity_set_at = Some(context.time);
     journal.put(Change::PutCluster(cluster));
     Ok(GovernanceAudit {
@@ -196,8 +196,11 @@ pub(crate) fn apply_cluster_governance<V: StateView>(
 ) -> ApplyResult<GovernanceAudit, V> {
     let (cluster, governance) = (context.cluster()?, &change.governance);
     let before = ClusterGovernance::in_force(cluster, root);
+    let mut identity = governance.identity.in_place_of(&cluster.identity);
+    let kept = &mut identity.rules.kept_admins;
+    kept.retain(|admin| governance.root_admins.contains(admin));
     journal.put(Change::PutCluster(ClusterRecord {
-        identity: governance.identity.clone(),
+        identity,
         delegations: governance.delegations.clone(),
         governance_stamp: Some(change.governance_stamp),
         governance_request: None,

@@ -21,7 +21,7 @@ pub(crate) fn resolve_desired<V: StateView>(context: &Context<'_, V>, given: &Id
         let detail = "only a new cluster can get an owner; leave the field out";
         return Err(invalid_field("identity.owner", detail));
     }
-    let desired = given.resolve_against(&cluster.identity);
+    let desired = given.resolve_against(&cluster.identity).in_place_of(&cluster.identity);
     desired
         .validate()
         .and_then(|()| desired.check_preset_adoption())

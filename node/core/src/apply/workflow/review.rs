@@ -392,6 +392,7 @@ fn check_reviewer_under_new_identity(review: &Review<'_>) -> Result<(), Rejectio
     let Some(desired) = desired.filter(|desired| desired.preset.is_some() && *desired != review.identity) else {
         return Ok(());
     };
+    let desired = &desired.in_place_of(review.identity);
     check_remains_person(review.identity, desired, &review.reviewer)?;
     let (login, person) = (&review.reviewer.login, review.reviewer.principal());
     if let Some(principal) = find_contributor_name(&review.request, desired, login) {

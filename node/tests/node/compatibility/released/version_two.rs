@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::cluster_version::Feature;
 use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
@@ -13,6 +14,7 @@ use super::{Recording, Release};
 use crate::harness::bodies::request_path;
 use crate::harness::cluster::Cluster;
 use crate::harness::http::{ApiClient, HttpResponse};
+use crate::replication::membership::status;
 use crate::storage::recovery::value;
 
 pub(super) const REQUESTS_FILE: &str = "requests.json";
@@ -162,10 +164,8 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     assert_eq!(scheduled["state"], "Approved");
     assert_eq!(scheduled["review"]["waiting"]["reason"], "Scheduled");
 
-    // After an upgrade, the parent does not need its child's review, and the existing violation blocks no writes.
     if recording.release.cluster_version == 2 {
-        let written = cluster.api(0).put("/config/env/colour", "blue").await;
-        written.assert_status(200);
+        assert_child_is_protected_from_version_ten(cluster).await;
     }
 
     for (key, expected) in [
@@ -180,16 +180,16 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     }
 }
 
-/// Checks that at cluster version 3 the parent's writes are validated and warned about, and need approval once an admin
-/// enables protection.
-pub(super) async fn protect_after_upgrade(recording: &Recording, cluster: &Cluster) {
-    let (api, team) = (cluster.api(0), Team::new(cluster, &recording.people()));
+/// Before that version, the parent's writes are only validated and warned about. The existing violation blocks none.
+async fn assert_child_is_protected_from_version_ten(cluster: &Cluster) {
+    let api = cluster.api(0);
+    let written = api.put("/config/env/colour", "blue").await;
+    if status(cluster, 0).await.cluster_version >= Feature::OnlyPeopleApprove.version() {
+        written.assert_status(409);
+        return;
+    }
+    written.assert_status(200);
     api.put("/config/env/replicas", json!(11)).await.assert_status(422);
     let written = api.put("/config/env/replicas", json!(5)).await;
     assert_eq!(written.json()["warnings"][0]["code"], "UnprotectedDescendant");
-
-    let workflow = json!({"workflow": {"requireApproval": true, "protectInherited": true}});
-    let protected = team.ada.put("/namespaces/env/prod:workflow", workflow).await;
-    protected.assert_status(200);
-    api.put("/config/env/replicas", json!(6)).await.assert_status(409);
 }

@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::sync::mpsc::{Receiver, channel};
 
 use confman_core::apply::Transition;
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::identity::Identity;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
@@ -40,7 +41,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// Creates a cluster at the newest version, either directly or by upgrade.
+    /// Creates a cluster at the newest version, or upgrades one to the floor, where it is unprotected by default.
     pub(super) fn start(workflow: &Value, is_upgraded: bool) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(&directory.path().join("data"), &confman_store::Options::default());
@@ -78,7 +79,7 @@ impl Replica {
         }
         for command in [
             json!({"initialiseCluster": initialise}),
-            json!({"raiseClusterVersion": {"to": SUPPORTED_CLUSTER_VERSION}}),
+            json!({"raiseClusterVersion": {"to": MIN_SERVING_VERSION}}),
         ] {
             let applied = replica.apply(serde_json::from_value(command).expect("a command"), 0);
             applied.result.expect("the cluster starts");

@@ -23,6 +23,7 @@ pub(super) async fn check(nodes: Result<&NodeConnection, &Failure>, cluster: &Co
         findings.push(Finding::warning("review-off", message).with_fix(fix));
     }
     findings.extend(check_settings(cluster));
+    findings.extend(Box::pin(super::stricter_defaults::check(nodes.ok(), cluster)).await);
     findings
 }
 
@@ -62,11 +63,6 @@ fn check_settings(cluster: &ConfmanCluster) -> Vec<Finding> {
     let Some(identity) = &cluster.spec.identity else {
         return findings;
     };
-    if let Ok(governance) = confman_translate::cluster_governance(&cluster.spec)
-        && let Some(risk) = governance.identity.certificates_warning()
-    {
-        findings.push(Finding::warning("certificate-people", risk));
-    }
     if identity.anonymous_reads {
         let risk = "anyone who reaches a node reads with the roles of user:anonymous/anonymous";
         findings.push(Finding::warning("anonymous-reads", risk).with_fix("set spec.identity.anonymousReads to false"));

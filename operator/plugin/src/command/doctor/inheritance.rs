@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::finding::Finding;
 use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::objects::deploys::find_deploying_ancestor;
 use crate::output::suggestion::shell_quote;
 
 const CHECK_NAME: &str = "protect-inherited";
@@ -46,16 +47,19 @@ fn unmeetable_rules(namespaces: &[NamespaceView]) -> impl Iterator<Item = Findin
         .map(|warning| Finding::from_node_warning("approvers", &warning.message))
 }
 
-fn check_namespaces(namespaces: &[NamespaceView]) -> Vec<Finding> {
+fn with_effective_settings(namespaces: &[NamespaceView]) -> ReadableNamespaces<'_> {
     let readable = namespaces
         .iter()
         .filter_map(|view| Some((&view.path, (view, view.effective.as_ref()?))));
-    let readable: ReadableNamespaces<'_> = readable.collect();
+    readable.collect()
+}
+
+fn check_namespaces(namespaces: &[NamespaceView]) -> Vec<Finding> {
+    let readable = with_effective_settings(namespaces);
     if readable.is_empty() {
         return vec![Finding::skipped(CHECK_NAME, "you cannot read any config namespace")];
     }
-    let mut findings = Vec::from_iter(check_cluster_default(&readable));
-    findings.extend(check_unprotected(&readable));
+    let mut findings = check_unprotected(&readable);
     if findings.is_empty() {
         let message = "approvals and freezes cover inherited values in the namespaces that you can read";
         findings.push(Finding::ok(CHECK_NAME, message));
@@ -63,17 +67,23 @@ fn check_namespaces(namespaces: &[NamespaceView]) -> Vec<Finding> {
     findings
 }
 
-/// Warns if `protectInherited` is off by cluster default and `/` does not override it.
-fn check_cluster_default(readable: &ReadableNamespaces<'_>) -> Option<Finding> {
-    let mut settings = readable.values().map(|(_, effective)| effective);
-    settings.find(|it| it.protect_inherited == Some(false) && it.workflow.protect_inherited.is_none())?;
-    let message = "workflow.protectInherited is off at /, as in every cluster from before cluster version 3: approvals and \
-                   freezes do not cover inherited values";
-    let fix = readable.get(&NamespacePath::root()).map_or_else(
-        || "ask an admin of / to set workflow.protectInherited to true there".to_owned(),
-        |(root, _)| fix_command(root),
-    );
-    Some(Finding::warning("protect-inherited-default", message).with_fix(fix))
+/// The namespaces whose rules an ancestor can bypass only until cluster version 10 changes the default.
+pub(super) fn find_newly_protected(namespaces: &[NamespaceView]) -> Vec<&NamespacePath> {
+    let readable = with_effective_settings(namespaces);
+    let mut paths = Vec::new();
+    for (path, (view, effective)) in &readable {
+        let is_off_by_default =
+            effective.protect_inherited == Some(false) && effective.workflow.protect_inherited.is_none();
+        let has_rules =
+            !view.settings.governance.review_rules.approvers.is_empty() && !effective.inherits_from.is_empty();
+        if is_off_by_default
+            && (has_rules || protection_gap(view, effective, &readable).is_some())
+            && find_deploying_ancestor(namespaces, path).is_none()
+        {
+            paths.push(*path);
+        }
+    }
+    paths
 }
 
 /// Warns about each namespace whose rules an inherited value could bypass. Skips the descendants of a reported
@@ -184,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn upgraded_cluster_warns_for_default_and_stricter_namespaces() {
+    fn upgraded_cluster_warns_for_stricter_namespaces() {
         let off = json!({});
         let found = messages(&[
             namespace("/", 1, &off),
@@ -196,7 +206,6 @@ mod tests {
             namespace("/strict/eu", 2, &off),
         ]);
         let starts = [
-            "workflow.protectInherited is off at /",
             "/frozen is frozen, but inherits from /, which is not",
             "/strict needs 2 approvals, but inherits from /, which needs 1",
         ];
@@ -210,6 +219,18 @@ mod tests {
     #[test]
     fn unreadable_ancestor_warns() {
         let found = messages(&[namespace("/strict", 2, &json!({}))]);
-        assert!(found[1].contains("whose rules you cannot read"), "{found:?}");
+        assert!(found[0].contains("whose rules you cannot read"), "{found:?}");
+    }
+
+    #[test]
+    fn only_stricter_namespaces_with_the_old_default_become_protected() {
+        let opted_out = json!({"workflow": {"requireApproval": true, "minApprovers": 2, "protectInherited": false}});
+        let namespaces = [
+            namespace("/", 1, &json!({})),
+            namespace("/opted-out", 2, &opted_out),
+            namespace("/same", 1, &json!({})),
+            namespace("/strict", 2, &json!({})),
+        ];
+        assert_eq!(json!(find_newly_protected(&namespaces)), json!(["/strict"]));
     }
 }

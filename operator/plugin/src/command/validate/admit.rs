@@ -131,10 +131,6 @@ impl Conversion<'_> {
         let mut governance = self.record(translate::initial_governance(&spec))?;
         governance.identity = governance.identity.with_defaults();
         self.warn("/spec/rootAdmins", translate::admins_warning(&governance));
-        self.warn(
-            "/spec/identity",
-            governance.identity.certificates_warning().map(str::to_owned),
-        );
         let (workflow, history_retention) = defaults?;
         Some(Content::Cluster(Box::new(ClusterSettings {
             kubernetes_namespace: self.manifest.id.namespace.clone(),

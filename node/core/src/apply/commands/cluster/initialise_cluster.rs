@@ -1,6 +1,6 @@
 //! Bootstraps the state, once: the cluster record, `/` with its admins and workflow floor, and the first stamp key.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::access::Role;
 use crate::apply::StateUpdate;
@@ -53,9 +53,10 @@ pub(crate) fn apply<V: StateView>(
     if Feature::IdentityPresets.is_in(version) && command.identity.preset.is_none() {
         Err(invalid_field("identity", "these settings need a preset"))?;
     }
-    check_root_admins("rootAdmins", &command.root_admins, &command.identity)?;
+    let mut identity = command.identity.clone().at_version(version);
+    check_root_admins("rootAdmins", &command.root_admins, &identity)?;
     if Feature::Namesakes.is_in(version)
-        && let Some(detail) = find_namesakes(&command.root_admins.iter().cloned().collect(), &command.identity)
+        && let Some(detail) = find_namesakes(&command.root_admins.iter().cloned().collect(), &identity)
     {
         Err(invalid_field("rootAdmins", detail))?;
     }
@@ -63,7 +64,6 @@ pub(crate) fn apply<V: StateView>(
     if let Some(key) = &command.stamp_key {
         stamp_key::validate_stamp_key(key, context.time)?;
     }
-    let mut identity = command.identity.clone();
     if are_two_people(&command.root_admins, &identity) {
         // A spec can still name the owner after review was turned on.
         identity.owner = None;
@@ -94,6 +94,7 @@ pub(crate) fn apply<V: StateView>(
         identity_set_at: None,
         initial_version: command.initial_version,
         layers_since: None,
+        unprotected_paths: BTreeSet::new(),
         time_resets: TimeResets::default(),
         sweeps: Sweeps::default(),
     }));

@@ -3,9 +3,12 @@
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::staging::upgrade_ledgers;
-use crate::cluster::ClusterRecord;
+use crate::cluster::{ClusterGovernance, ClusterRecord};
 use crate::cluster_version::Feature;
-use crate::outcome::Outcome;
+use crate::effect::find_deploy_heirs;
+use crate::ids::NamespacePath;
+use crate::outcome::{Outcome, Rejection};
+use crate::ownership::admins_to_keep;
 use crate::proposal::RaiseClusterVersion;
 use crate::state::{Change, StateView};
 
@@ -23,6 +26,10 @@ pub(crate) fn apply<V: StateView>(
         version,
         ..cluster.clone()
     };
+    raised.identity.rules.cluster_version = version;
+    if raised.has(Feature::OnlyPeopleApprove) && !cluster.has(Feature::OnlyPeopleApprove) {
+        record_exceptions(context, &mut raised)?;
+    }
     let mut changes = Vec::new();
     if raised.has(Feature::UnsettledChanges) && !cluster.has(Feature::UnsettledChanges) {
         raised.layers_since = Some(context.position.index);
@@ -30,4 +37,17 @@ pub(crate) fn apply<V: StateView>(
     }
     changes.push(Change::PutCluster(raised));
     Ok(StateUpdate { outcome, changes })
+}
+
+/// Records where the stricter defaults would lock the root admins out or block accepted deploys. No setting changes, so
+/// manifests and open requests still match.
+fn record_exceptions<V: StateView>(context: &Context<'_, V>, raised: &mut ClusterRecord) -> ApplyResult<(), V> {
+    let root = context.namespace(&NamespacePath::root())?;
+    let root = root.ok_or(Rejection::ClusterNotInitialised)?;
+    let admins = ClusterGovernance::in_force(raised, &root).root_admins;
+    raised.identity.rules.kept_admins = admins_to_keep(&admins, &raised.identity);
+    if !raised.has_version_3_defaults() {
+        raised.unprotected_paths = find_deploy_heirs(context.view).map_err(ApplyError::Storage)?;
+    }
+    Ok(())
 }

@@ -130,5 +130,7 @@ pub(crate) fn check_root_admins<'a>(
 /// Returns whether any of `admins` may be a person. Groups count, since their members are not known here.
 pub(crate) fn has_person<'a>(admins: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> bool {
     let mut admins = admins.into_iter();
-    admins.any(|admin| admin.kind == PrincipalKind::Group || identity.may_be_human(admin))
+    admins.any(|admin| {
+        (admin.kind == PrincipalKind::Group && identity.may_have_people(admin)) || identity.may_be_human(admin)
+    })
 }

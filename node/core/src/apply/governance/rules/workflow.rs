@@ -273,7 +273,8 @@ pub(super) fn workflow_loosenings(
         is_unset.then(stored_text::rollback_may_be_instant_below),
         (before.denies_warnings() && !after.denies_warnings()).then(stored_text::warnings_allowed),
         (undo_window > before.effective_max_undo_window()).then(|| stored_text::max_undo_window_raised(undo_window)),
-        (cluster.protects_inherited(before) && !cluster.protects_inherited(after))
+        cluster
+            .may_end_protection(before, after)
             .then(stored_text::protection_turned_off),
         (after.auto_undo_window() < before.auto_undo_window()).then(|| match after.auto_undo_window() {
             Some(window) => stored_text::auto_undo_shortened(window),
