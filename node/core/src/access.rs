@@ -8,10 +8,12 @@ use strum::VariantArray;
 /// A principal's role in a config namespace. Roles are additive; there are no deny rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, strum::Display, VariantArray)]
 #[serde(rename_all = "camelCase")]
-#[strum(serialize_all = "kebab-case")]
+#[strum(serialize_all = "camelCase")]
 pub enum Role {
-    /// Reads published values.
+    /// Reads published values. A machine with this very role also reads secrets.
     Viewer,
+    /// Viewer rights, plus reading secrets, which no stronger role includes. See `namespace::may_read_secrets`.
+    SecretReader,
     /// Viewer rights, plus editing drafts and submitting requests.
     Editor,
     /// Editor rights, plus approving, rejecting, publishing and rolling back.
@@ -22,7 +24,7 @@ pub enum Role {
 
 impl Role {
     /// All roles, ordered from the weakest to the strongest.
-    pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
+    pub const ALL: [Self; 5] = *Self::VARIANTS.as_array().expect("one per variant");
 }
 
 /// An operation that requires a role.
@@ -60,7 +62,7 @@ impl Action {
 // Clients recognise the role of a newer node by the `unknown_variant` error.
 impl<'de> Deserialize<'de> for Role {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        const NAMES: &[&str] = &["viewer", "editor", "publisher", "admin"];
+        const NAMES: &[&str] = &["viewer", "secretReader", "editor", "publisher", "admin"];
         let text = String::deserialize(deserializer)?;
         Self::try_from(text.clone()).map_err(|_| serde::de::Error::unknown_variant(&text, NAMES))
     }
@@ -71,7 +73,8 @@ impl TryFrom<String> for Role {
 
     fn try_from(text: String) -> Result<Self, String> {
         let found = Self::ALL.into_iter().find(|role| role.to_string() == text);
-        found.ok_or_else(|| format!("{text:?} is no role: there are viewer, editor, publisher and admin"))
+        let names = "viewer, secretReader, editor, publisher and admin";
+        found.ok_or_else(|| format!("{text:?} is no role: there are {names}"))
     }
 }
 

@@ -10,9 +10,12 @@ use utoipa::ToSchema;
 #[schema(as = Roles)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct RolesSchema {
-    /// Subjects that can read published values.
+    /// Subjects that can read published values. The machines among them also get secrets.
     #[schema(required = false)]
     viewer: Vec<String>,
+    /// Subjects that can read published values, including secrets. No other role includes this one.
+    #[schema(rename = "secretReader", required = false)]
+    secret_reader: Vec<String>,
     /// Subjects that can read, write drafts and submit changes.
     #[schema(required = false)]
     editor: Vec<String>,

@@ -5,6 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::access::Role;
 use crate::api_key::ApiKeyRecord;
 use crate::cluster::FIRST_VERSION;
 use crate::cluster_version::{Feature, MIN_SERVING_VERSION};
@@ -154,6 +155,12 @@ impl Command {
             Self::ReleaseNamespace(command) if command.grace.is_some() => Feature::EndedGrants.version(),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => crate::cluster::NEWEST_VERSION + 1,
+            Self::DeclareNamespace(DeclareNamespace { settings, .. })
+            | Self::PutNamespace(PutNamespace { settings, .. })
+                if settings.governance.roles.contains_key(&Role::SecretReader) =>
+            {
+                Feature::SecretReaders.version()
+            }
 
             // No wildcard, so that a new command does not compile until its version is decided.
             Self::SetIdentity(_)

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use confman_core::access::Action;
 use confman_core::effect::{Edit, Effect, KeyEffect};
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
-use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, grants_new_right};
+use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, grants_new_right, grants_new_secret_access};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::Command;
 use confman_core::rollout::WithheldChange;
@@ -192,9 +192,12 @@ impl Validator {
         };
 
         // Offline, the check of each view reports such secrets. Looking here would read all siblings of each new namespace.
-        if self.host.is_offline()
-            || !governance.inherit
-            || !grants_new_right(&governance.roles, &ancestors, Action::ReadPublished)
+        if self.host.is_offline() || !governance.inherit {
+            return Ok(());
+        }
+        let (cluster, roles) = (view.cluster()?, &governance.roles);
+        if !grants_new_right(roles, &ancestors, Action::ReadPublished)
+            && !cluster.is_some_and(|cluster| grants_new_secret_access(&cluster, &ancestors, roles))
         {
             return Ok(());
         }

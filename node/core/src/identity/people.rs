@@ -144,6 +144,18 @@ impl Identity {
         self.check_person(login, &BTreeSet::new()).is_ok()
     }
 
+    /// True if `login`, a member of `groups`, is known to be a machine. A user who merely may not review is none: that
+    /// can be a contractor, or a person with an ambiguous name.
+    pub fn is_machine(&self, login: &Principal, groups: &BTreeSet<Principal>) -> bool {
+        self.check_person(login, groups).is_err_and(|reason| {
+            let is_certain = matches!(
+                reason,
+                NonPersonReason::Machine | NonPersonReason::MachineIssuer | NonPersonReason::Excluded(_)
+            );
+            is_certain || login.realm == CERTIFICATE_REALM
+        })
+    }
+
     /// Checks that `login`, a member of `groups`, counts as a person and so may review.
     pub fn check_person(&self, login: &Principal, groups: &BTreeSet<Principal>) -> Result<(), NonPersonReason> {
         if groups.iter().any(is_spiffe_subject) {

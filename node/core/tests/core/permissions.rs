@@ -2,8 +2,10 @@
 
 use confman_core::access::{Action, Role, allows};
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
+use confman_core::cluster::ClusterRecord;
+use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
-use confman_core::namespace::{ConfigNamespace, Governance, is_authorized};
+use confman_core::namespace::{ConfigNamespace, Governance, is_authorized, may_read_secrets};
 use confman_core::outcome::Rejection;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, IssueApiKey, Precondition, PutDraft, PutSchema};
@@ -36,37 +38,38 @@ const LOCATIONS: [GrantLocation; 5] = [
     GrantLocation::RootCut,
 ];
 
-/// Which of viewer, editor, publisher and admin may perform each action, with one column for each of [`LOCATIONS`].
+/// Which of the [`LETTERS`] may perform each action, with one column for each of [`LOCATIONS`].
 #[rustfmt::skip]
 const TABLE: [(Action, [&str; 5]); 9] = [
-    (Action::ReadPublished,   ["VEPA", "VEPA", "----", "VEPA", "---A"]),
-    (Action::ReadDrafts,      ["-EPA", "-EPA", "----", "-EPA", "---A"]),
-    (Action::EditDraft,       ["-EPA", "-EPA", "----", "-EPA", "---A"]),
-    (Action::Submit,          ["-EPA", "-EPA", "----", "-EPA", "---A"]),
-    (Action::Review,          ["--PA", "--PA", "----", "--PA", "---A"]),
-    (Action::Publish,         ["--PA", "--PA", "----", "--PA", "---A"]),
-    (Action::Rollback,        ["--PA", "--PA", "----", "--PA", "---A"]),
-    (Action::Govern,          ["---A", "---A", "----", "---A", "---A"]),
-    (Action::DeleteNamespace, ["---A", "---A", "----", "---A", "---A"]),
+    (Action::ReadPublished,   ["VSEPA", "VSEPA", "-----", "VSEPA", "----A"]),
+    (Action::ReadDrafts,      ["--EPA", "--EPA", "-----", "--EPA", "----A"]),
+    (Action::EditDraft,       ["--EPA", "--EPA", "-----", "--EPA", "----A"]),
+    (Action::Submit,          ["--EPA", "--EPA", "-----", "--EPA", "----A"]),
+    (Action::Review,          ["---PA", "---PA", "-----", "---PA", "----A"]),
+    (Action::Publish,         ["---PA", "---PA", "-----", "---PA", "----A"]),
+    (Action::Rollback,        ["---PA", "---PA", "-----", "---PA", "----A"]),
+    (Action::Govern,          ["----A", "----A", "-----", "----A", "----A"]),
+    (Action::DeleteNamespace, ["----A", "----A", "-----", "----A", "----A"]),
 ];
 
 /// The same table for whole commands.
 #[rustfmt::skip]
 const COMMANDS: [(&str, [&str; 5]); 10] = [
-    ("submit",        ["-EPA", "-EPA", "----", "-EPA", "---A"]),
-    ("approve",       ["--PA", "--PA", "----", "--PA", "---A"]),
-    ("reject",        ["--PA", "--PA", "----", "--PA", "---A"]),
-    ("write",         ["--PA", "--PA", "----", "--PA", "---A"]),
-    ("tighten",       ["---A", "---A", "----", "---A", "---A"]),
-    ("declare below", ["---A", "---A", "----", "---A", "---A"]),
-    ("draft",         ["-EPA", "-EPA", "----", "-EPA", "---A"]),
-    ("make below",    ["---A", "---A", "----", "---A", "---A"]),
-    ("store schema",  ["---A", "---A", "----", "---A", "---A"]),
-    ("issue key",     ["---A", "---A", "----", "---A", "---A"]),
+    ("submit",        ["--EPA", "--EPA", "-----", "--EPA", "----A"]),
+    ("approve",       ["---PA", "---PA", "-----", "---PA", "----A"]),
+    ("reject",        ["---PA", "---PA", "-----", "---PA", "----A"]),
+    ("write",         ["---PA", "---PA", "-----", "---PA", "----A"]),
+    ("tighten",       ["----A", "----A", "-----", "----A", "----A"]),
+    ("declare below", ["----A", "----A", "-----", "----A", "----A"]),
+    ("draft",         ["--EPA", "--EPA", "-----", "--EPA", "----A"]),
+    ("make below",    ["----A", "----A", "-----", "----A", "----A"]),
+    ("store schema",  ["----A", "----A", "-----", "----A", "----A"]),
+    ("issue key",     ["----A", "----A", "-----", "----A", "----A"]),
 ];
 
-const LETTERS: [(Role, &str); 4] = [
+const LETTERS: [(Role, &str); 5] = [
     (Role::Viewer, "V"),
+    (Role::SecretReader, "S"),
     (Role::Editor, "E"),
     (Role::Publisher, "P"),
     (Role::Admin, "A"),
@@ -155,6 +158,42 @@ fn role_inheritance_matches_table() {
             }
         }
     }
+}
+
+#[test]
+fn secrets_need_secret_reader_or_a_machine_with_viewer() {
+    let version = Feature::SecretReaders.version();
+    for (holder, version, location, expected) in [
+        ("zoe", version, GrantLocation::Parent, "-S---"),
+        ("key:app", version, GrantLocation::Parent, "VS---"),
+        ("serviceaccount:ci/bot", version, GrantLocation::Own, "VS---"),
+        ("user:anonymous/anonymous", version, GrantLocation::Own, "-----"),
+        ("key:app", version, GrantLocation::RootCut, "-----"),
+        ("zoe", version - 1, GrantLocation::Parent, "VSEPA"),
+    ] {
+        let actor = Actor::new(subject(holder));
+        let reads_secrets = |role: Role| {
+            let world = world(location, role, holder);
+            let mut cluster = ClusterRecord::clone(&world.cluster());
+            cluster.version = version;
+            may_read_secrets(&cluster, &lineage(&world), &actor, &actor)
+        };
+        assert_eq!(
+            letters(reads_secrets),
+            expected,
+            "{holder} at version {version}, {location:?}"
+        );
+    }
+}
+
+#[test]
+fn secret_reader_is_not_proposed_before_its_cluster_version() {
+    let needed = |role: Role| {
+        let command = put_namespace_command("root", "/a", settings(governance(&[(role, &["zoe"])])));
+        command.min_cluster_version()
+    };
+    assert_eq!(needed(Role::SecretReader), Feature::SecretReaders.version());
+    assert!(needed(Role::Viewer) < Feature::SecretReaders.version());
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::field::{Tagged, decode_repeated, required, tags};
 use super::proto::{ActorBody, PrincipalBody};
 
 tags!(PrincipalKind, "principal kind": User = 1, Group = 2, ServiceAccount = 3, ApiKey = 4);
-tags!(Role, "role": Viewer = 1, Editor = 2, Publisher = 3, Admin = 4);
+tags!(Role, "role": Viewer = 1, Editor = 2, Publisher = 3, Admin = 4, SecretReader = 5);
 
 impl From<&Principal> for PrincipalBody {
     fn from(principal: &Principal) -> Self {

@@ -1,5 +1,5 @@
-//! Finds the roles of a new namespace that need a second admin, because they would expose inherited secrets or override
-//! the parent's values.
+//! Finds the roles of a new namespace that need a second admin, because they would expose secrets or override the
+//! parent's values.
 
 use crate::access::{Action, Role};
 use crate::apply::context::{ApplyResult, Context, Lineage, load_retained_version};
@@ -8,7 +8,8 @@ use crate::apply::unsettled::{may_have_values, search};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, is_protected};
 use crate::namespace::{
-    ConfigNamespace, RoleAssignments, grants_new_right, inheritance_chain, is_new_right, iter_lineage,
+    ConfigNamespace, RoleAssignments, grants_new_right, grants_new_secret_access, inheritance_chain, is_new_right,
+    is_new_secret_access, iter_lineage,
 };
 use crate::principal::Principal;
 use crate::state::StateView;
@@ -31,20 +32,26 @@ pub(crate) fn split_initial_roles<V: StateView>(
     if !context.has(Feature::EffectiveViews) {
         return Ok(None);
     }
-    let roles = &new.settings.governance.roles;
-    let exposes_secrets =
-        grants_new_right(roles, ancestors, Action::ReadPublished) && inherits_secret(context, lineage)?;
+    let (cluster, roles) = (context.cluster()?, &new.settings.governance.roles);
+    let has_new_readers = grants_new_right(roles, ancestors, Action::ReadPublished)
+        || grants_new_secret_access(cluster, ancestors, roles);
+    let exposes_secrets = has_new_readers && inherits_secret(context, lineage)?;
+    // The namespace may get secrets later, so this role always waits.
+    let mut secret_readers = roles.get(&Role::SecretReader).into_iter().flatten();
+    let has_secret_reader = secret_readers.any(|it| is_new_secret_access(cluster, ancestors, Role::SecretReader, it));
     let overrides_parent =
         grants_new_right(roles, ancestors, Action::Publish) && could_be_spring_profile(context, new, ancestors)?;
     let reason = match (exposes_secrets, overrides_parent) {
         (true, _) => stored_text::new_namespace_inherits_secrets(&new.path),
         (false, true) => stored_text::new_namespace_overrides_parent(&new.path),
+        (false, false) if has_secret_reader => stored_text::namespace_is_new(&new.path),
         (false, false) => return Ok(None),
     };
     let mut granted = roles.clone();
     for (role, subjects) in &mut granted {
         subjects.retain(|subject| {
-            let reads_secrets = exposes_secrets && is_new_right(ancestors, *role, subject, Action::ReadPublished);
+            let reads_secrets = (exposes_secrets && is_new_right(ancestors, *role, subject, Action::ReadPublished))
+                || ((exposes_secrets || has_secret_reader) && is_new_secret_access(cluster, ancestors, *role, subject));
             let overrides = overrides_parent && is_new_right(ancestors, *role, subject, Action::Publish);
             !reads_secrets && !overrides
         });
@@ -104,8 +111,12 @@ pub(super) fn could_be_spring_profile<V: StateView>(
     let Some(parent) = direct.filter(|parent| !parent.path.is_root()) else {
         return Ok(false);
     };
-    let viewers = parent.settings.governance.roles.get(&Role::Viewer);
-    let has_viewers = viewers.into_iter().flatten().any(|it| *it != Principal::operator());
+    let viewers = [Role::Viewer, Role::SecretReader].map(|role| parent.settings.governance.roles.get(&role));
+    let has_viewers = viewers
+        .into_iter()
+        .flatten()
+        .flatten()
+        .any(|it| *it != Principal::operator());
     if !has_viewers || !is_protected(ancestors, context.cluster()?) {
         return Ok(false);
     }

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::change::write_namespace;
-use super::rules::{check_root_admins, settings_audit_change, strongest_role_by_subject};
+use super::rules::{check_root_admins, is_listed, settings_audit_change, strongest_role_by_subject};
 use crate::access::Role;
 use crate::apply::context::{ApplyResult, Context};
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -101,14 +101,20 @@ fn manages(object: &DeclaredRoles, namespace: &ConfigNamespace) -> bool {
     object.was_accepted || namespace.claim.as_ref().is_some_and(is_its_claim)
 }
 
-/// Gives each subject the weaker of its recovered and its declared role, so that a demoted reader still reads.
+/// Gives each subject the weaker of its recovered and its declared role, so that a demoted reader still reads. Only
+/// a subject that is a `secretReader` in both stays one.
 fn limit_roles(recovered: &RoleAssignments, declared: &RoleAssignments) -> RoleAssignments {
     let limits = strongest_role_by_subject(declared);
     let mut limited = RoleAssignments::new();
     for (role, subjects) in recovered {
         for subject in subjects {
             if let Some(limit) = limits.get(subject) {
-                limited.entry(*role.min(limit)).or_default().insert(subject.clone());
+                let is_secret_reader = |roles| is_listed(roles, Role::SecretReader, subject);
+                let mut weaker = *role.min(limit);
+                if weaker == Role::SecretReader && !(is_secret_reader(recovered) && is_secret_reader(declared)) {
+                    weaker = Role::Viewer;
+                }
+                limited.entry(weaker).or_default().insert(subject.clone());
             }
         }
     }
@@ -152,7 +158,10 @@ fn write_roles<V: StateView>(
     roles: RoleAssignments,
 ) -> ConfigNamespace {
     let mut namespace = recovered.clone();
-    if strongest_role_by_subject(&roles) == strongest_role_by_subject(&recovered.settings.governance.roles) {
+    let before = &recovered.settings.governance.roles;
+    if strongest_role_by_subject(&roles) == strongest_role_by_subject(before)
+        && roles.get(&Role::SecretReader) == before.get(&Role::SecretReader)
+    {
         return namespace;
     }
     namespace.settings.governance.roles = roles;

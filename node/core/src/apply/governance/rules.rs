@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) use self::retention::{check_retention, extend_retention, retention_loosening};
 use self::roles::role_loosenings;
 pub(crate) use self::roles::{
-    check_new_approver_rules, check_root_admins, has_person, root_admins_loosening, strongest_role_by_subject,
+    check_new_approver_rules, check_root_admins, has_person, is_listed, root_admins_loosening,
+    strongest_role_by_subject,
 };
 use self::schemas::schema_loosening;
 pub(crate) use self::schemas::{check_new_schema, check_schema_exists, check_schema_length, check_schema_references};
@@ -251,7 +252,7 @@ pub(crate) fn find_loosenings<V: StateView>(
         [None, _] => None,
     };
 
-    let roles = role_loosenings(&before.roles, roles).into_iter();
+    let roles = role_loosenings(context.cluster()?, &before.roles, roles).into_iter();
     let lines = roles.chain(inherits).chain(workflow).chain(retention);
     Ok(lines
         .map(Loosening::new)

@@ -15,10 +15,12 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
+use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::ids::RequestId;
-use crate::namespace::{ConfigNamespace, NamespaceSettings, SettingsField};
+use crate::namespace::{ConfigNamespace, NamespaceSettings, RoleAssignments, SettingsField, grants_secrets};
 use crate::outcome::Rejection;
+use crate::principal::Principal;
 use crate::publish_request::{GovernanceChange, PublishRequest};
 use crate::state::StateView;
 
@@ -29,7 +31,7 @@ use super::request::{
     has_same_effect, open_governance_request, open_settings_requests, pending_outcome_of, ungranted_loosenings,
     withdraw_replaced_request,
 };
-use super::rules::{self, check_root_admins, check_workflow_in_hierarchy, find_loosenings};
+use super::rules::{self, check_root_admins, check_workflow_in_hierarchy, find_loosenings, is_listed};
 
 /// Updates the first namespace of `lineage`.
 pub(crate) fn update_namespace<V: StateView>(
@@ -205,6 +207,27 @@ fn surviving_request<V: StateView>(
     Ok(last.filter(|id| open.contains(id) && replaced.iter().all(|request| request.id != *id)))
 }
 
+/// Takes from `next` the roles that would newly open secrets to `subject`, if it is being demoted. Its old role then
+/// ends at once, and only the new one waits for approval.
+fn withhold_secrets(
+    cluster: &ClusterRecord,
+    before: &NamespaceSettings,
+    next: &mut NamespaceSettings,
+    subject: &Principal,
+) {
+    let (before, roles) = (&before.governance.roles, &mut next.governance.roles);
+    let strongest = |roles: &RoleAssignments| Role::ALL.into_iter().rfind(|role| is_listed(roles, *role, subject));
+    if strongest(roles) >= strongest(before) || is_listed(before, Role::SecretReader, subject) {
+        return;
+    }
+    for (role, subjects) in &mut *roles {
+        if grants_secrets(cluster, *role, subject) && !is_listed(before, *role, subject) {
+            subjects.remove(subject);
+        }
+    }
+    roles.retain(|_, subjects| !subjects.is_empty());
+}
+
 /// The settings of `current` with each desired field that one admin may change alone, such as a revoked role.
 pub(super) fn without_loosenings<V: StateView>(
     context: &Context<'_, V>,
@@ -224,7 +247,12 @@ pub(super) fn without_loosenings<V: StateView>(
             continue;
         }
 
-        let next = namespace.settings.clone().with_fields([&field], desired.settings);
+        let mut next = namespace.settings.clone().with_fields([&field], desired.settings);
+        if let SettingsField::Roles(subject) = &field
+            && context.has(Feature::SecretReaders)
+        {
+            withhold_secrets(context.cluster()?, &namespace.settings, &mut next, subject);
+        }
         let check = || {
             rules::check_settings(context, &next)?;
             check_update(context, &namespace, &next, ancestors)?;

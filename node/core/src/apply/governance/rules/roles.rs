@@ -10,7 +10,7 @@ use crate::cluster::{ClusterGovernance, ClusterRecord};
 use crate::cluster_version::Feature;
 use crate::identity::Identity;
 use crate::loosening::Loosening;
-use crate::namespace::{Governance, RoleAssignments};
+use crate::namespace::{Governance, RoleAssignments, grants_secrets};
 use crate::obstacles::{MIN_ROOT_ADMINS, People, can_be_met};
 use crate::ownership;
 use crate::principal::{Principal, PrincipalKind};
@@ -18,16 +18,35 @@ use crate::setting_name::explain_unsupported_pattern;
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 
-/// Describes each subject that gains a role, strongest role first. Empty if roles only shrink.
-pub(super) fn role_loosenings(before: &RoleAssignments, after: &RoleAssignments) -> Vec<StoredText> {
-    let before = strongest_role_by_subject(before);
-    let gains = |(subject, role): &(&Principal, Role)| before.get(subject).is_none_or(|previous| previous < role);
+/// Describes each subject that gains a role or secrets, strongest role first. Empty if roles only shrink.
+pub(super) fn role_loosenings(
+    cluster: &ClusterRecord,
+    before: &RoleAssignments,
+    after: &RoleAssignments,
+) -> Vec<StoredText> {
+    let strongest = strongest_role_by_subject(before);
+    let gains = |(subject, role): &(&Principal, Role)| strongest.get(subject).is_none_or(|previous| previous < role);
     let mut wider: Vec<_> = strongest_role_by_subject(after).into_iter().filter(gains).collect();
+
+    // A weaker role than the subject has can still open secrets.
+    for (role, subjects) in after {
+        for subject in subjects {
+            let had_secrets = is_listed(before, *role, subject) || is_listed(before, Role::SecretReader, subject);
+            if !had_secrets && grants_secrets(cluster, *role, subject) && !wider.contains(&(subject, *role)) {
+                wider.push((subject, *role));
+            }
+        }
+    }
+
     wider.sort_by_key(|(_, role)| Reverse(*role));
     let lines = wider
         .into_iter()
         .map(|(subject, role)| stored_text::role_granted(subject, role));
     lines.collect()
+}
+
+pub(crate) fn is_listed(roles: &RoleAssignments, role: Role, subject: &Principal) -> bool {
+    roles.get(&role).is_some_and(|subjects| subjects.contains(subject))
 }
 
 pub(crate) fn strongest_role_by_subject(roles: &RoleAssignments) -> BTreeMap<&Principal, Role> {

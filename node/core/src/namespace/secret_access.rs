@@ -1,0 +1,81 @@
+//! Decides who may read secrets. That is a grant of its own: the roles that change or review values do not include it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::lineage::{inheritance_chain, is_authorized, iter_lineage};
+use super::{ConfigNamespace, RoleAssignments};
+use crate::access::{Action, Role};
+use crate::cluster::ClusterRecord;
+use crate::cluster_version::Feature;
+use crate::identity::{ANONYMOUS_REALM, Identity};
+use crate::principal::{Actor, Principal, PrincipalKind};
+
+/// Returns whether a caller gets the secrets in the view of the first namespace of `lineage`: with `secretReader`, or as
+/// a machine with `viewer` itself. `person` is `login` after its alias is resolved.
+pub fn may_read_secrets<'a>(
+    cluster: &ClusterRecord,
+    lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
+    login: &Actor,
+    person: &Actor,
+) -> bool {
+    if !cluster.has(Feature::SecretReaders) {
+        return is_authorized(lineage, person, Action::ReadPublished);
+    }
+    if login.principal.realm == ANONYMOUS_REALM {
+        return false;
+    }
+    let is_machine = || cluster.identity.is_machine(&login.principal, &login.groups);
+    inheritance_chain(lineage)
+        .any(|it| assigns(it, Role::SecretReader, person) || (assigns(it, Role::Viewer, person) && is_machine()))
+}
+
+/// Returns whether `actor` has exactly `role` in the first namespace of `lineage`, by name or group, own or inherited.
+pub fn is_granted<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>, actor: &Actor, role: Role) -> bool {
+    inheritance_chain(lineage).any(|namespace| assigns(namespace, role, actor))
+}
+
+fn assigns(namespace: &ConfigNamespace, role: Role, actor: &Actor) -> bool {
+    let subjects = namespace.settings.governance.roles.get(&role);
+    subjects.is_some_and(|subjects| actor.is_among(subjects))
+}
+
+/// Returns whether granting `role` to `subject` can let someone read secrets. Any group may have a machine in it. The
+/// operator only reads for projections, which leave secrets out.
+pub(crate) fn grants_secrets(cluster: &ClusterRecord, role: Role, subject: &Principal) -> bool {
+    let opens_secrets = match role {
+        Role::SecretReader => true,
+        Role::Viewer => *subject != Principal::operator() && may_be_machine(&cluster.identity, subject),
+        Role::Editor | Role::Publisher | Role::Admin => false,
+    };
+    opens_secrets && cluster.has(Feature::SecretReaders)
+}
+
+fn may_be_machine(identity: &Identity, subject: &Principal) -> bool {
+    subject.kind == PrincipalKind::Group || identity.is_machine(subject, &BTreeSet::new())
+}
+
+/// Returns whether granting `role` to `subject` opens secrets that it cannot read in the first namespace of `lineage`.
+pub(crate) fn is_new_secret_access(
+    cluster: &ClusterRecord,
+    lineage: &[Arc<ConfigNamespace>],
+    role: Role,
+    subject: &Principal,
+) -> bool {
+    let has = |held: Role| is_granted(iter_lineage(lineage), &Actor::new(subject.clone()), held);
+    grants_secrets(cluster, role, subject) && !has(role) && !has(Role::SecretReader)
+}
+
+/// Returns whether `roles` open secrets to a subject that cannot read them in the first namespace of `lineage`.
+pub fn grants_new_secret_access(
+    cluster: &ClusterRecord,
+    lineage: &[Arc<ConfigNamespace>],
+    roles: &RoleAssignments,
+) -> bool {
+    let mut roles = roles.iter();
+    roles.any(|(role, subjects)| {
+        subjects
+            .iter()
+            .any(|it| is_new_secret_access(cluster, lineage, *role, it))
+    })
+}
