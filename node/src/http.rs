@@ -16,6 +16,7 @@ mod request_names;
 pub mod response;
 pub(crate) mod router;
 pub mod routes;
+mod secret_access;
 mod served;
 
 use std::sync::{Arc, OnceLock};

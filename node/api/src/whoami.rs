@@ -48,7 +48,8 @@ pub struct WhoamiView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster_owner: Option<Principal>,
-    /// The caller's strongest role in each namespace that grants one, including inherited roles: at most 1000.
+    /// The caller's strongest role in each namespace that grants one, including inherited roles, and `secretReader` beside
+    /// a stronger one: at most 1000.
     pub roles: Vec<RoleView>,
 }
 
@@ -81,7 +82,7 @@ pub struct RoleView {
     /// The namespace in which the role applies.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The role: `viewer`, `editor`, `publisher` or `admin`.
+    /// The role: `viewer`, `secretReader`, `editor`, `publisher` or `admin`.
     #[schema(value_type = String, example = "viewer")]
     pub role: Role,
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use confman_core::access::{Action, Role, allows};
+use confman_core::cluster::ClusterRecord;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::PublishRequest;
@@ -34,6 +35,18 @@ pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action:
         note_denial(path);
     }
     allowed
+}
+
+/// Returns `true` if the caller gets the secrets in the view of `path`, within their credential's scope.
+pub(crate) fn may_read_secrets(
+    cluster: &ClusterRecord,
+    namespaces: &Namespaces,
+    caller: &AuthenticatedCaller,
+    path: &NamespacePath,
+) -> bool {
+    let lineage = iter_ancestry(namespaces, path);
+    caller.scope.covers(path)
+        && confman_core::namespace::may_read_secrets(cluster, lineage, &caller.login, &caller.person)
 }
 
 /// Returns `true` if the caller may read `request`: with a role in its namespace, or because it asks for their

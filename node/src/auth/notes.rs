@@ -39,7 +39,7 @@ pub(crate) fn update(change: impl FnOnce(&mut RequestNotes)) {
     let _ = CURRENT.try_with(|notes| change(&mut notes.borrow_mut()));
 }
 
-pub(super) fn note_denial(path: &NamespacePath) {
+pub(crate) fn note_denial(path: &NamespacePath) {
     update(|notes| {
         if notes.denied_in.is_none() {
             notes.denied_in = Some(path.clone());

@@ -4,6 +4,7 @@ pub(crate) mod bodies;
 pub(crate) mod certificates;
 pub(crate) mod cluster;
 pub(crate) mod disk;
+pub(crate) mod grants;
 pub(crate) mod http;
 pub(crate) mod people;
 pub(crate) mod proxy;

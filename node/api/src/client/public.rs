@@ -49,6 +49,7 @@ pub enum Credential {
 ///
 /// Each method makes one API call, and returns a [`ClientError`] if the call is rejected, fails or gets no response.
 /// Anything that the caller may not read appears not to exist: the result is `None`, or a problem with status 404.
+/// A read with a secret that the caller may not have fails with 403.
 ///
 /// ```no_run
 /// use confman_api::client::{Client, ClientOptions, Credential};

@@ -40,7 +40,7 @@ use crate::http::first_read;
 use crate::http::response::view_cache::RenderedView;
 use crate::http::response::{negotiate, reply};
 use crate::http::served::Served;
-use crate::http::{App, decrypt_version, run_blocking};
+use crate::http::{App, decrypt_version, run_blocking, secret_access};
 use crate::secrets::Secrets;
 use crate::validate::Gate;
 
@@ -90,8 +90,10 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let labels = resolve_labels(ctx, &app.reader.state().namespaces(), &root, &labels)?;
     let query = ctx.head().uri.query().unwrap_or("");
     // `inputs` is the cache key. All callers share the cache, so it names the query, and the revision and rollout view
-    // of each namespace that the caller may read. `changed` is the highest change index among them.
+    // of each namespace that the caller may read, and whether they get its secrets. `changed` is the highest change
+    // index among them.
     let (mut inputs, mut changed) = (query.to_owned(), 0);
+    let mut without_secrets = Vec::new();
     let views: Vec<_> = labels.values().map(|it| Served::find(app, ctx, it)).collect();
     for (namespace, served) in labels.values().zip(&views) {
         // A new pod may have to wait until a rollout's stage has decided whether to select it. Roles and values can
@@ -101,8 +103,11 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         }
         let index = served.adjust(current_index(app, namespace).await?);
         changed = changed.max(index.changed);
+        let reads_secrets = secret_access::is_allowed(app, ctx, namespace);
+        without_secrets.extend((!reads_secrets).then_some(namespace));
+        let (revision, view) = (index.revision, served.cache_key_part());
         // Writing to a string does not fail.
-        let _ = write!(inputs, " {namespace} {} {}", index.revision, served.cache_key_part());
+        let _ = write!(inputs, " {namespace} {revision} {view} {reads_secrets}");
     }
 
     let first_page_change = after.as_ref().map(|start| start.changed);
@@ -112,6 +117,9 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         let page = app
             .read_values(move |gate| read_page(gate, labels, &keys, after.as_ref()))
             .await?;
+        if let Some(namespace) = page.with_secrets.iter().find(|it| without_secrets.contains(it)) {
+            return Err(secret_access::refuse(namespace));
+        }
         let query = key.is_none().then(|| query.to_owned());
         run_blocking(move || render(page, query.as_deref(), changed, &secrets)).await?
     };
@@ -249,7 +257,8 @@ struct Page {
     /// For each label, its values on this page, and the keys that may be the same setting to .NET.
     selections: Vec<(String, Selection, Rivals)>,
     has_more: bool,
-    has_secrets: bool,
+    /// The namespaces whose selection has a secret.
+    with_secrets: Vec<NamespacePath>,
     /// The highest revision of all selected namespaces, including those with no key on this page.
     revision: u64,
 }
@@ -282,7 +291,9 @@ fn read_page(
                 ))
             })?;
             page.has_more = selection.has_more;
-            page.has_secrets |= gate.has_secrets(&selection.versions);
+            if gate.has_secrets(&selection.versions) {
+                page.with_secrets.push(namespace);
+            }
             page.selections.push((label, selection, rivals));
         }
     }
@@ -299,7 +310,7 @@ struct KeyValueList<'l> {
 
 /// Renders `page` as the list for `list_query`, or without one as a single key-value.
 fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets) -> Result<RenderedView, Problem> {
-    let (mut items, mut last_key, has_secrets) = (Vec::new(), None, page.has_secrets);
+    let (mut items, mut last_key, has_secrets) = (Vec::new(), None, !page.with_secrets.is_empty());
     for (label, selection, rivals) in page.selections {
         let mut remainders = rivals.resolve(secrets)?;
         for version in selection.versions {

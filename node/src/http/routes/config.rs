@@ -32,7 +32,7 @@ use crate::http::extract::context::{
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
 use crate::http::served::Served;
-use crate::http::{first_read, nested_keys};
+use crate::http::{first_read, nested_keys, secret_access};
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 
@@ -136,8 +136,14 @@ async fn read_value(
     // A version without a digest is a deletion, and counts as not found.
     let found = found.and_then(|version| Some((version.digest?, version)));
 
-    if found.is_some() {
+    let mut is_secret = false;
+    if let Some((_, version)) = &found {
         reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "failures", "limit", "cursor"])?;
+        is_secret = app.validator.marked_keys(&target.namespace).await.is_secret(version);
+    }
+    // An erased version counts as a secret, but has nothing left to hide.
+    if is_secret && found.as_ref().is_some_and(|(_, version)| !version.is_erased()) {
+        secret_access::authorize(app, ctx, &target.namespace)?;
     }
     // A read by version number says nothing about the caller's current values. `attempt` is above 0 if a stage has
     // selected the caller, and a canary that finds its key deleted has fetched the change too.
@@ -151,7 +157,6 @@ async fn read_value(
         return Ok(response);
     };
 
-    let is_secret = app.validator.marked_keys(&target.namespace).await.is_secret(&version);
     let version = app.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()

@@ -44,7 +44,7 @@ use crate::http::first_read;
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
 use crate::http::served::Served;
-use crate::http::{App, decrypt_version, run_blocking};
+use crate::http::{App, decrypt_version, run_blocking, secret_access};
 use crate::tasks::watch::Listener;
 
 const INDEX_HEADER: HeaderName = HeaderName::from_static("x-consul-index");
@@ -212,6 +212,10 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         // The keeper has changed during this read, as when it deleted its last key in the folder. The read may have
         // found the folder empty, so ask the namespace that answers now.
         return Box::pin(read(app, ctx)).await;
+    }
+
+    if rendered.has_secrets {
+        secret_access::authorize(app, ctx, &query.namespace)?;
     }
 
     let mut response = if query.shape == Shape::Raw {

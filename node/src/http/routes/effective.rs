@@ -49,7 +49,7 @@ use crate::http::response::negotiate;
 use crate::http::response::reply;
 use crate::http::response::view_cache::{RenderedView, ViewKey};
 use crate::http::served::Served;
-use crate::http::{App, decrypt_version, run_blocking};
+use crate::http::{App, decrypt_version, run_blocking, secret_access};
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 
@@ -161,6 +161,9 @@ async fn read_value(
     let for_views = ["limit", "cursor", "dialect", "partial", "plain", failures::PARAMETER];
     reject_namespace_parameters(ctx, &for_views)?;
     let is_secret = version.is_secret();
+    if is_secret && !masks_secrets {
+        secret_access::authorize(app, ctx, &key.namespace)?;
+    }
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
     let schemas = app.deprecation_schemas(&key.namespace).await;
@@ -314,11 +317,13 @@ async fn read_view(
     };
 
     let is_current = |etag: &Digest| negotiate::is_not_modified(ctx.headers(), etag);
-    // Only a first page can return 304 this early; a later page must first be checked against the first page.
+    // Only a first page can return 304 this early; a later page must first be checked against the first page. A
+    // tag does not tell whether its view has secrets, so the caller must be one who would get them.
     if is_shared
         && first_page_index.is_none()
         && ctx.headers().contains_key(IF_NONE_MATCH)
         && let Some(etag) = app.views.known_etag(&key).filter(is_current)
+        && (format.masks_secrets || secret_access::is_allowed(app, ctx, namespace))
     {
         return Ok(with_view_headers(reply::not_modified(), &key, &etag, read_point));
     }
@@ -329,6 +334,9 @@ async fn read_view(
     } else {
         Box::pin(load_and_render(app, ctx, query, key.accepts_gzip)).await?
     };
+    if rendered.has_secrets {
+        secret_access::authorize(app, ctx, namespace)?;
+    }
 
     if let Some(first) = first_page_index
         && has_changed_since(app, ctx, namespace, first).await?

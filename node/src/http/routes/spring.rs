@@ -29,7 +29,7 @@ use crate::http::first_read;
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
 use crate::http::served::Served;
-use crate::http::{App, decrypt_version, run_blocking};
+use crate::http::{App, decrypt_version, run_blocking, secret_access};
 use crate::secrets::Secrets;
 use crate::validate::Gate;
 
@@ -93,6 +93,8 @@ struct SourceNamespace {
     namespace: NamespacePath,
     profile: Option<String>,
     is_readable: bool,
+    /// Whether the caller gets the secrets in its view. `read` sets it.
+    reads_secrets: bool,
     /// Whether the namespace has `inherit: false`.
     is_isolated: bool,
     /// Which of this namespace's values a rollout gives the caller, such as the last good ones. `assign_views` sets it.
@@ -114,6 +116,8 @@ struct SourceContents {
     /// The log index of the last change to their values, which clients see as `version`.
     changed: u64,
     has_secrets: bool,
+    /// A source with a secret that the response would have, and that the caller may not read.
+    forbidden: Option<NamespacePath>,
 }
 
 /// Returns an application's environment, or its merged properties as a file. `Accept` is ignored, because this JSON
@@ -135,19 +139,24 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         }
     }
 
+    for source in &mut sources {
+        source.reads_secrets = secret_access::is_allowed(app, ctx, &source.namespace);
+    }
+
     // `inputs` is the cache key. It must name everything besides the path that the response depends on. `switched_at`
     // is the log index at which a rollout last changed what this caller gets, which needs no new revision.
     let mut inputs = vec![target.name.clone()];
     for SourceNamespace {
         namespace,
         is_readable,
+        reads_secrets,
         is_isolated,
         served,
         ..
     } in &sources
     {
         inputs.push(format!(
-            "{namespace} {} {is_readable} {is_isolated} {}",
+            "{namespace} {} {is_readable} {reads_secrets} {is_isolated} {}",
             current_revision(app, namespace)?.max(served.switched_at),
             served.cache_key_part()
         ));
@@ -158,6 +167,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let (sources, secrets) = (sources.clone(), app.validator.secrets().clone());
         let contents = app.read_values(move |gate| read_sources(gate, sources)).await?;
         let contents = contents.ok_or_else(|| SpringError::TooLarge.to_problem())?;
+        if let Some(namespace) = &contents.forbidden {
+            return Err(secret_access::refuse(namespace));
+        }
         let keys = contents.sources.iter().flat_map(|(_, keys)| keys);
         let bytes = large_work::value_bytes(keys.filter_map(|key| key.version.value.as_ref()));
         run_blocking(move || large_work::run(bytes, || render(target, format, contents, &secrets))).await?
@@ -282,6 +294,7 @@ fn source_namespaces(
 
     let source = |(namespace, profile)| SourceNamespace {
         is_readable: is_readable(&namespace),
+        reads_secrets: false,
         is_isolated: namespaces
             .get(&namespace)
             .is_some_and(|own| !own.settings.governance.inherit),
@@ -307,18 +320,28 @@ fn read_sources(gate: &Gate<'_, '_>, sources: Vec<SourceNamespace>) -> Result<Op
             .any(|candidate| !candidate.is_readable && candidate.namespace == *path)
     };
     views.retain(|layers| layers.get(1).is_some_and(is_unreadable));
+    // Likewise, the views through which they inherit secrets.
+    let with_secrets = sources.iter().filter(|source| source.reads_secrets);
+    let secret_views: Vec<_> = with_secrets
+        .map(|candidate| inheritance_layers(view.namespaces(), &candidate.namespace))
+        .collect();
     let mut budget = adapter::WHOLE_VIEW;
     let mut contents = SourceContents {
         sources: Vec::new(),
         revision: 0,
         changed: 0,
         has_secrets: false,
+        forbidden: None,
     };
     for source in sources {
         let read = || read_source_keys(view, &source, &views, &mut budget);
         let Some(keys) = source.served.read(view, read)? else {
             return Ok(None);
         };
+        let check = || has_forbidden_secret(gate, &keys, &secret_views);
+        if !source.reads_secrets && source.served.read(view, check)? {
+            contents.forbidden = Some(source.namespace.clone());
+        }
         let switched_at = source.served.switched_at;
         contents.has_secrets |= gate.has_secrets(keys.iter().map(|key| &key.version));
         contents.revision = contents
@@ -358,6 +381,20 @@ fn read_source_keys(
         })
     });
     keys.collect::<Result<_, _>>().map(Some)
+}
+
+/// Returns `true` if the response would have a secret among `keys` that is effective in none of `secret_views`.
+fn has_forbidden_secret(
+    gate: &Gate<'_, '_>,
+    keys: &[SourceKey],
+    secret_views: &[Vec<NamespacePath>],
+) -> Result<bool, ReadError> {
+    for key in keys.iter().filter(|key| key.is_visible && gate.is_secret(&key.version)) {
+        if !is_effective_in_any(gate.view, secret_views, &key.version)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns `true` if `version` is the effective value of its key in one of `views`, each given as its list of layers.

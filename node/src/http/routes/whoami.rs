@@ -4,25 +4,31 @@ use axum::body::Body;
 use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_api::whoami::{CredentialKind, RoleView, WhoamiView};
+use confman_core::access::Role;
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::is_granted;
 use confman_core::principal::PrincipalKind;
 use http::Response;
 
-use crate::auth::access::strongest_role;
+use crate::auth::access::{Namespaces, iter_ancestry, strongest_role};
+use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 use crate::auth::jws::Token;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext};
 use crate::http::response::reply;
 
-/// Returns the caller's identity, credential, expiry and strongest role in each namespace.
+/// Returns the caller's identity, credential, expiry and roles in each namespace.
 pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let caller = ctx.authenticated()?;
     let (namespaces, subtrees) = app.readable_subtrees(caller);
-    let roles = subtrees.namespaces(&namespaces).filter_map(|namespace| {
-        Some(RoleView {
-            namespace: namespace.path.clone(),
-            role: strongest_role(&namespaces, caller, &namespace.path)?,
-        })
+    let roles = subtrees.namespaces(&namespaces).flat_map(|namespace| {
+        roles_in(&namespaces, caller, &namespace.path)
+            .into_iter()
+            .map(move |role| RoleView {
+                namespace: namespace.path.clone(),
+                role,
+            })
     });
     let login = &caller.login.principal;
     let realm = match login.kind {
@@ -46,6 +52,19 @@ pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> 
         cluster_owner,
         roles: roles.take(limits::PAGE_SIZE.value).collect(),
     })
+}
+
+/// The caller's strongest role at `path`, followed by `secretReader` if they have that too.
+fn roles_in(namespaces: &Namespaces, caller: &AuthenticatedCaller, path: &NamespacePath) -> Vec<Role> {
+    match strongest_role(namespaces, caller, path) {
+        Some(role)
+            if role > Role::SecretReader
+                && is_granted(iter_ancestry(namespaces, path), &caller.person, Role::SecretReader) =>
+        {
+            vec![role, Role::SecretReader]
+        }
+        strongest => Vec::from_iter(strongest),
+    }
 }
 
 /// Returns `true` if the caller's token omits its groups because there are too many: Entra ID replaces more than 200

@@ -41,7 +41,8 @@ async fn create_vault(cluster: &Cluster, path: &str, workflow: Value) {
         "sealed": {"x-confman-encrypted": true, "type": "string", "pattern": "^canary-kestrel"},
         "masked": {"x-confman-sensitive": true, "type": "string", "pattern": "^canary-merlin"},
     }});
-    let governance = json!({"inherit": true, "workflow": workflow, "schema": {"inline": schema.to_string()}});
+    let governance = json!({"inherit": true, "roles": {"viewer": ["key:reader"]}, "workflow": workflow,
+        "schema": {"inline": schema.to_string()}});
     let body = json!({"path": path, "settings": {"governance": governance}});
     cluster.api(0).post("/namespaces", body).await.assert_status(201);
 }

@@ -1,4 +1,4 @@
-//! Tests that a secret leaves a node only in a viewer's read of the value, whenever and wherever its key was marked.
+//! Tests that a secret leaves a node only in a secret reader's read of the value, whenever and wherever its key was marked.
 //!
 //! Every `GET` route of the route table is called with each of its parameters, so a new route needs no entry here
 //! unless it serves values to applications.
@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::access::identity::cluster_with_admins;
 use crate::harness::bodies::request_path;
 use crate::harness::cluster::Cluster;
+use crate::harness::grants::grant;
 use crate::harness::http::{ApiClient, HttpResponse};
 use crate::harness::streams::WatchRequest;
 use crate::observability::access_log::access_lines;
@@ -51,6 +52,7 @@ impl World {
         let (cluster, ada, bob) = cluster_with_admins().await;
         ada.put_namespace("/top", json!({"roles": {"viewer": ["key:reader"]}}))
             .await;
+        Box::pin(grant([&ada, &bob], "/top", "secretReader", &["user:corp/ada"])).await;
         for path in ["/top/app", "/top/app/own", "/top/app/other"] {
             ada.put_namespace(path, json!({})).await;
         }

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::api::views::AppsTree;
 use crate::api::writing::DevNode;
+use crate::inheritance::tree::{Tree, encrypted, users};
 
 /// Creates `/vault` with an encrypted and a sensitive key, each written twice. The stranger key is a viewer.
 async fn setup() -> AppsTree {
@@ -54,6 +55,62 @@ async fn listings_and_views_decrypt_like_single_reads() {
     file.assert_contains("pin=swordfish2\ntoken=hunter2\n");
     let one = tree.get("/effective/vault/token", "text/plain").await;
     assert_eq!(one.text, "hunter2");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn machine_with_only_a_stronger_role_is_refused_also_from_caches() {
+    let tree = setup().await;
+    let publisher = tree.cluster.api(0);
+    let viewer = publisher.with_key(&tree.cluster.stranger_key);
+    for path in [
+        "/api/v1/config/vault/pin",
+        "/api/v1/config/vault/token?version=1",
+        "/api/v1/config/vault?values=true",
+        "/api/v1/effective/vault/token",
+        "/api/v1/effective/vault",
+        "/api/v1/effective/vault?plain=true",
+        "/v1/kv/vault/?recurse",
+        "/azure/vault/kv?api-version=1.0",
+        "/spring/-/vault/default",
+    ] {
+        let granted = viewer.get_from_root(path).await;
+        granted.assert_status(200);
+        let mut refused = vec![publisher.get_from_root(path).await];
+        let etag = granted.header("etag");
+        if !etag.is_empty() {
+            refused.push(publisher.get_from_root(path).header("if-none-match", etag).await);
+        }
+        for response in refused {
+            assert_eq!(response.status, 403, "{path}: {}", response.text);
+            response.assert_contains("secretReader");
+        }
+    }
+    for path in [
+        "/api/v1/effective/vault?secrets=masked",
+        "/api/v1/config/vault",
+        "/v1/kv/vault/?keys",
+    ] {
+        let response = publisher.get_from_root(path).await;
+        response.assert_contains("token");
+        response.assert_omits("hunter");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn person_gets_inherited_secret_only_as_secret_reader() {
+    let tree = Tree::new(encrypted("pw"), json!({})).await;
+    tree.publish(&tree.parent, json!({"pw": "swordfish", "port": 80})).await;
+    let roles = json!({"viewer": users(&["vic"]), "secretReader": users(&["sam", "eve"])});
+    tree.govern(&tree.child, json!({"roles": roles})).await;
+    for (name, status) in [("sam", 200), ("eve", 200), ("vic", 403), ("amy", 403), ("bob", 403)] {
+        let read = |key: &str| tree.user(name).get(&format!("/effective{}/{key}", tree.child));
+        assert_eq!(read("pw").await.status, status, "{name}");
+        assert_eq!(tree.spring(name).await.status, status, "{name}");
+        read("port").await.assert_status(200);
+    }
+    let in_parent = tree.user("eve").get(&format!("/effective{}/pw", tree.parent)).await;
+    in_parent.assert_problem(ProblemType::Forbidden);
+    tree.user("eve").get("/whoami").await.assert_contains("secretReader");
 }
 
 #[tokio::test(flavor = "multi_thread")]

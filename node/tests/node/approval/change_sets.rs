@@ -86,7 +86,7 @@ async fn dry_run_reports_diff_impact_and_violations_only() {
     overriding["namespace"] = json!("/db/own");
     let published = fixture.publish(overriding).await;
     assert!(!published.to_string().contains("sesame"), "{published}");
-    let password = fixture.ada.get("/config/db/own/password").await.json();
+    let password = fixture.cluster.api(0).get("/config/db/own/password").await.json();
     assert_eq!(password["value"], "open sesame");
 
     let plan = fixture.submit("?dryRun=true", wanted).await;

@@ -75,6 +75,7 @@ async fn preview_lacks_temporary_values_and_is_not_cached() {
 #[tokio::test(flavor = "multi_thread")]
 async fn preview_withholds_secrets_that_request_sets_or_uncovers() {
     let tree = Tree::new(encrypted("pin"), json!({})).await;
+    tree.grant_secrets("eve").await;
     let eve = tree.user("eve");
     tree.publish(&tree.parent, json!({"pin": "hunter1"})).await;
     tree.publish(&tree.child, json!({"pin": "hunter2"})).await;

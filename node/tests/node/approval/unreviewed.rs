@@ -95,7 +95,15 @@ async fn schema_refuses_violations_and_encrypts_secrets() {
         .assert_problem(ProblemType::ValidationFailed);
     let request = published(submit(&ada, "token", "hunter2")).await;
     assert!(!request.to_string().contains("hunter2"), "{request}");
-    assert_eq!(read(&ada, "token").await["value"], "hunter2");
+    ada.get("/config/app/token").await.assert_status(403);
+    let roles = json!({"roles": {"secretReader": ["user:corp/ada"]}});
+    let granted = ada.put("/namespaces/app:roles", roles).await;
+    assert!(granted.status < 300, "{}", granted.text);
+    assert_eq!(
+        read(&ada, "token").await["value"],
+        "hunter2",
+        "the owner needs no approval"
+    );
     published(submit(&ada, "plain", "swordfish")).await;
     let is_on_disk = |text: &str| {
         let mut grep = std::process::Command::new("grep");

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use confman_core::cluster_version::MIN_SERVING_VERSION;
+use confman_core::cluster_version::{Feature, MIN_SERVING_VERSION};
 use confman_core::rollout_settings::{RolloutSettings, SAFEGUARDS_LABEL};
 use confman_launcher::processes::workspace_binary;
 use confman_launcher::wait::eventually;
@@ -28,6 +28,7 @@ use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 
 use crate::harness::cluster::{Cluster, NODE_BINARY, Settings};
+use crate::harness::grants::grant;
 use crate::harness::http::HttpResponse;
 use crate::observability::metrics::scrape;
 use crate::replication::membership::status;
@@ -150,6 +151,11 @@ impl Recording {
         assert!(responses.len() > 50, "{} responses", responses.len());
         for (path, recorded) in responses.iter().filter(|(path, _)| applies(path)) {
             let response = cluster.api(0).get(path).await;
+            // The key is only an admin, and granting it secrets would change other responses.
+            let is_refused_secret = response.status == 403 && response.text.contains("secretReader");
+            if is_refused_secret && status(cluster, 0).await.cluster_version >= Feature::SecretReaders.version() {
+                continue;
+            }
             assert_contains(&response.json(), recorded, path);
         }
         if self.release.cluster_version >= 4 {
@@ -217,6 +223,8 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     let bob = recording.people().issue_token("bob");
     let approved = post_as(cluster, &bob, &format!("{path}/approve"), &json!({"digest": digest})).await;
     assert_eq!(approved["state"], "Published");
+    let admins = ["ada", "bob"].map(|name| cluster.api(0).with_token(&recording.people().issue_token(name)));
+    Box::pin(grant(admins.each_ref(), "/vault", "viewer", &["key:reader"])).await;
     let secret = cluster.api(0).get("/config/vault/password").await.json();
     assert_eq!((&secret["value"], &secret["version"]), (&json!("second"), &json!(2)));
     if recording.release.cluster_version >= 2 {

@@ -73,7 +73,7 @@ async fn application_gets_only_sources_its_caller_may_read() {
     let schema = r#"{"properties":{"token":{"x-confman-encrypted":true}}}"#;
     let governance = Governance {
         inherit: false,
-        roles: serde_json::from_value(json!({"publisher": ["key:reader"]})).expect("roles"),
+        roles: serde_json::from_value(json!({"publisher": ["key:reader"], "viewer": ["key:reader"]})).expect("roles"),
         schema: Some(SchemaBinding::Inline(schema.to_owned())),
         ..Governance::inherited()
     };

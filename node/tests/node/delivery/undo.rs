@@ -32,9 +32,9 @@ async fn wait_for_state(api: &ApiClient, request: &Value, state: &str) -> Value 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn undo_bypasses_freeze_and_held_request_publishes_afterwards() {
-    let (_cluster, ada, bob) = cluster_with_admins().await;
+    let (cluster, ada, bob) = cluster_with_admins().await;
     let schema = json!({"properties": {"password": {"x-confman-encrypted": true}, "port": {"maximum": 65535}}});
-    let governance = json!({"schema": {"inline": schema.to_string()}});
+    let governance = json!({"roles": {"viewer": ["key:reader"]}, "schema": {"inline": schema.to_string()}});
     ada.put_namespace("/app", governance).await;
     let body = json!({"namespace": "/app", "key": "password", "text": "old"});
     submit_and_approve(&ada, &bob, body).await;
@@ -75,7 +75,7 @@ async fn undo_bypasses_freeze_and_held_request_publishes_afterwards() {
         .await
         .assert_field("digest");
     assert_eq!(ada.decide(&bad, "undo").await.json()["undone"]["by"], "user:corp/ada");
-    assert_eq!(ada.get("/config/app/password").await.json()["value"], "old");
+    assert_eq!(cluster.api(0).get("/config/app/password").await.json()["value"], "old");
     ada.get("/config/app/port").await.assert_status(404);
     bob.decide(&bad, "undo").await.assert_problem(ProblemType::Conflict);
 

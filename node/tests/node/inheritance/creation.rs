@@ -25,7 +25,7 @@ async fn application() -> Tree {
 #[tokio::test(flavor = "multi_thread")]
 async fn exposing_inherited_secret_needs_second_admin() {
     let tree = with_secret().await;
-    let created = tree.create(&tree.child, role("viewer", "kim")).await;
+    let created = tree.create(&tree.child, role("secretReader", "kim")).await;
     let read = async || tree.user("kim").get(&format!("/effective{}/pw", tree.child)).await;
     read().await.assert_status(404);
     tree.spring("kim").await.assert_status(404);

@@ -13,6 +13,7 @@ use crate::storage::recovery::{
 async fn tag_and_long_poll_ignore_changes_that_reader_does_not_get() {
     for governance in [json!({}), encrypted("rate")] {
         let tree = Tree::new(governance, json!({})).await;
+        tree.grant_secrets("pat").await;
         tree.publish(&tree.child, json!({"rate": 1})).await;
         let get = |query: &str| tree.user("pat").get(&format!("/effective{}{query}", tree.child));
         let first = get("").await;

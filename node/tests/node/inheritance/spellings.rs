@@ -107,6 +107,7 @@ async fn inherited_key_vault_reference_warns() {
 #[tokio::test(flavor = "multi_thread")]
 async fn azure_spells_nested_keys_with_colons() {
     let tree = Tree::new(encrypted("db¦dsn"), json!({})).await;
+    tree.grant_secrets("pat").await;
     let parent = json!({"db¦": "", "db¦dsn": "secret", "db¦size": "far", "db:url": "far", "tls:min": "final",
         "mq:host": "colon", "mq¦host": "nested"});
     tree.publish(&tree.parent, parent).await;

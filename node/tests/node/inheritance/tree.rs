@@ -1,7 +1,7 @@
 //! Fixture that gives each test its own parent and child namespace on a node shared by concurrent tests.
 //!
-//! `/` requires no approval, and Ada and Bob are its admins. In the parent, Amy and Abe are admins, Pat, Pam and Pia
-//! are publishers, and Eve is an editor.
+//! `/` requires no approval, and Ada and Bob are its admins. Ada also reads secrets. In the parent, Amy and Abe are
+//! admins, Pat, Pam and Pia are publishers, and Eve is an editor.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
@@ -17,6 +17,7 @@ use tokio::sync::Mutex;
 use crate::access::identity::{TokenIssuer, cluster_with_settings};
 pub(crate) use crate::harness::bodies::{changes, request_path, schema};
 use crate::harness::cluster::{Cluster, Settings};
+use crate::harness::grants::grant;
 use crate::harness::http::{ApiClient, HttpRequest, HttpResponse};
 
 static SHARED_NODE: Mutex<Weak<(TokenIssuer, Cluster)>> = Mutex::const_new(Weak::new());
@@ -37,6 +38,7 @@ impl Tree {
         } else {
             let tokens = TokenIssuer::new();
             let cluster = cluster_with_settings(&tokens, Settings::nodes(1).direct_writes()).await;
+            Box::pin(let_ada_read_secrets(&tokens, &cluster)).await;
             Arc::new((tokens, cluster))
         };
         *shared = Arc::downgrade(&node);
@@ -100,6 +102,15 @@ impl Tree {
     /// Changes governance fields, collecting admin approvals if needed.
     pub(crate) async fn govern(&self, path: &str, fields: Value) {
         self.approve_if_pending(self.update(path, fields).await).await;
+    }
+
+    /// Makes the user `name` a secret reader of the parent.
+    pub(crate) async fn grant_secrets(&self, name: &str) {
+        let (admins, subject) = (
+            ["ada", "bob"].map(|admin| self.user(admin)),
+            format!("user:corp/{name}"),
+        );
+        Box::pin(grant(admins.each_ref(), &self.parent, "secretReader", &[&subject])).await;
     }
 
     pub(crate) async fn delete_namespace(&self, path: &str) {
@@ -274,6 +285,11 @@ impl Tree {
             .header("authorization", format!("Bearer {token}"))
             .await
     }
+}
+
+pub(crate) async fn let_ada_read_secrets(tokens: &TokenIssuer, cluster: &Cluster) {
+    let admins = ["ada", "bob"].map(|name| tokens.api(cluster, name));
+    grant(admins.each_ref(), "/", "secretReader", &["user:corp/ada"]).await;
 }
 
 pub(crate) fn users(names: &[&str]) -> Value {

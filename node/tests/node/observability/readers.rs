@@ -110,6 +110,7 @@ async fn request_reaches_only_readers_of_views_that_change() {
 #[tokio::test(flavor = "multi_thread")]
 async fn masked_reads_omit_current_and_former_secrets() {
     let tree = Tree::new(json!({}), json!({})).await;
+    tree.grant_secrets("pat").await;
     let (parent, child, pat) = (&tree.parent, &tree.child, tree.user("pat"));
     tree.publish(parent, json!({"old": "hunter1", "plain": 1})).await;
     let secrets = json!({"properties": {"old": {"x-confman-sensitive": true}, "new": {"x-confman-encrypted": true}}});

@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use crate::access::identity::TokenIssuer;
 use crate::harness::bodies::{changes, request_path};
 use crate::harness::cluster::{Cluster, Settings};
+use crate::harness::grants::grant;
 use crate::harness::http::{ApiClient, HttpResponse};
 use crate::observability::metrics::wait_metric;
 
@@ -82,6 +83,12 @@ impl Admins {
     async fn govern(&self, namespace: &str, governance: Value) {
         let (path, body) = (format!("/namespaces{namespace}"), json!({"governance": governance}));
         self.settle(self.ada.put(&path, body).await).await;
+    }
+
+    /// Lets Ada and the reader key read every secret.
+    async fn grant_secrets(&self) {
+        let subjects = ["user:corp/ada", "key:reader"];
+        Box::pin(grant([&self.ada, &self.bob], "/", "secretReader", &subjects)).await;
     }
 
     /// Returns the approved request. The sweep goes on afterwards.

@@ -45,13 +45,24 @@ impl RequestFilter {
 }
 
 impl Client {
-    /// Lists one page of a namespace's effective view: its own and inherited values.
+    /// Lists one page of a namespace's effective view: its own and inherited values. Fails with 403 at a secret that
+    /// the caller may not read.
     pub async fn list_effective_values(
         &self,
         namespace: &NamespacePath,
         paging: &Paging,
     ) -> Result<Page<EffectiveValueView>, ClientError> {
         let query = self.read_query().with_paging(paging);
+        self.get(query.into_path(&resource_path("effective", namespace))).await
+    }
+
+    /// Like [`Self::list_effective_values`], but each `sensitive` value is `null`, so it needs no right to read secrets.
+    pub async fn list_masked_values(
+        &self,
+        namespace: &NamespacePath,
+        paging: &Paging,
+    ) -> Result<Page<EffectiveValueView>, ClientError> {
+        let query = with_masks(self.read_query(), true).with_paging(paging);
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
@@ -66,21 +77,21 @@ impl Client {
             .read_query()
             .with_flag("permanent", true)
             .with_flag("failures", true);
-        let query = query
-            .with("secrets", masks_secrets.then_some("masked"))
-            .with_paging(paging);
+        let query = with_masks(query, masks_secrets).with_paging(paging);
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
-    /// Lists the published values without temporary changes, as they would be after the open `request`. Fails with 403
-    /// at a secret that the request changes.
+    /// Lists the published values without temporary changes, as they would be after the open `request`. Unless it
+    /// `masks_secrets`, it fails with 403 at a secret that the request changes.
     pub async fn list_values_after_request(
         &self,
         namespace: &NamespacePath,
         request: &RequestId,
+        masks_secrets: bool,
         paging: &Paging,
     ) -> Result<Page<EffectiveValueView>, ClientError> {
-        let query = self.read_query().with("request", Some(request)).with_paging(paging);
+        let query = self.read_query().with("request", Some(request));
+        let query = with_masks(query, masks_secrets).with_paging(paging);
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
@@ -91,9 +102,10 @@ impl Client {
         namespace: &NamespacePath,
         key: &ConfigKey,
         request: &RequestId,
+        masks_secrets: bool,
     ) -> Result<Option<EffectiveValueView>, ClientError> {
         let path = format!("/api/v1/effective{}", key_path(namespace, key));
-        let query = self.read_query().with("request", Some(request));
+        let query = with_masks(self.read_query().with("request", Some(request)), masks_secrets);
         not_found_as_none(self.get(query.into_path(&path)).await)
     }
 
@@ -105,6 +117,16 @@ impl Client {
     ) -> Result<Option<EffectiveValueView>, ClientError> {
         let path = format!("/api/v1/effective{}", key_path(namespace, key));
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)
+    }
+
+    /// Like [`Self::get_effective_value`], but a `sensitive` value is `null`, so it needs no right to read secrets.
+    pub async fn get_masked_value(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Option<EffectiveValueView>, ClientError> {
+        let path = format!("/api/v1/effective{}", key_path(namespace, key));
+        not_found_as_none(self.get(with_masks(self.read_query(), true).into_path(&path)).await)
     }
 
     /// Lists one page of a key's versions, newest first, optionally with `values`. Returns `None` if the key never
@@ -194,4 +216,8 @@ impl Client {
             .transpose()
             .map_err(|error| ClientError::Unreadable(error.to_string()))
     }
+}
+
+fn with_masks(query: Query, masks_secrets: bool) -> Query {
+    query.with("secrets", masks_secrets.then_some("masked"))
 }

@@ -5,6 +5,7 @@
 //! thus appear only in part. So the cursor carries the log index of its page, and the next page is a 409 if that may
 //! have happened.
 
+use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use axum::body::Body;
@@ -26,12 +27,12 @@ use http::Response;
 use super::App;
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
-use crate::http::decrypt_version;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
 use crate::http::routes::failures;
 use crate::http::served::{Application, Served};
+use crate::http::{decrypt_version, secret_access};
 use crate::raft::read::ReadPoint;
 use crate::secrets::Secrets;
 use crate::validate::Gate;
@@ -69,7 +70,8 @@ struct ListPosition {
 struct PartialPage {
     body: Vec<u8>,
     next: Option<ListPosition>,
-    has_secrets: bool,
+    /// The namespaces whose secrets are in `body`.
+    with_secrets: BTreeSet<NamespacePath>,
 }
 
 /// Responds with one page of the live keys in `namespace`. The caller must already be authorized.
@@ -124,8 +126,11 @@ pub(super) async fn list(
     let PartialPage {
         mut body,
         next,
-        has_secrets,
+        with_secrets,
     } = partial?;
+    for owner in &with_secrets {
+        secret_access::authorize(app, ctx, owner)?;
+    }
     let suffix = cursor::index_suffix(index);
     let next_cursor = next.map(|position| cursor::encode(ctx, &(position.to_cursor_text() + &suffix)));
     body.extend_from_slice(b"],\"pagination\":");
@@ -138,7 +143,7 @@ pub(super) async fn list(
     body.push(b'}');
 
     let mut response = listing::respond_with_json(ctx.headers(), body).await?;
-    if has_secrets {
+    if !with_secrets.is_empty() {
         reply::set_has_secret(&mut response);
     } else if with_values {
         reply::set_no_store(&mut response);
@@ -207,9 +212,11 @@ impl KeyListQuery {
     fn serialize_page(&self, gate: &Gate<'_, '_>, limit: usize) -> Result<Result<PartialPage, Problem>, ReadError> {
         let mut body = b"{\"items\":[".to_vec();
         let mut written = Ok(());
-        let mut has_secrets = false;
+        let mut with_secrets = BTreeSet::new();
         let mut write = |version: Version, failure: Option<&FailureView>| {
-            has_secrets = has_secrets || (self.secrets.is_some() && gate.is_secret(&version));
+            if self.secrets.is_some() && gate.is_secret(&version) {
+                with_secrets.insert(version.namespace.clone());
+            }
             if written.is_ok() {
                 written = self.write_item(version, failure, &mut body);
             }
@@ -229,7 +236,7 @@ impl KeyListQuery {
         Ok(written.map(|()| PartialPage {
             body,
             next,
-            has_secrets,
+            with_secrets,
         }))
     }
 

@@ -16,7 +16,7 @@ use crate::delivery::temporary::{activate, with_options};
 use crate::harness::bodies::request_path;
 use crate::harness::cluster::{Cluster, Settings};
 use crate::harness::http::{ApiClient, HttpResponse};
-use crate::inheritance::tree::{Tree, merged, reviewed, undoable, users, warnings};
+use crate::inheritance::tree::{Tree, let_ada_read_secrets, merged, reviewed, undoable, users, warnings};
 
 pub(super) const PARENT: usize = 0;
 pub(super) const PROD: usize = 1;
@@ -38,12 +38,16 @@ pub(super) async fn shared_node() -> Arc<(TokenIssuer, Cluster)> {
         return node;
     }
     let mut cluster = Cluster::prepare(Settings::nodes(1).direct_writes());
-    if std::env::var_os("CONFMAN_RELEASED").is_some() {
+    let is_released = std::env::var_os("CONFMAN_RELEASED").is_some();
+    if is_released {
         cluster.set_binary_and_env(&released_node().0, "CONFMAN_LOG", "info");
     }
     cluster.start_node(0);
     let tokens = TokenIssuer::new();
     let cluster = Box::pin(bootstrap_with_admins(&tokens, cluster)).await;
+    if !is_released {
+        Box::pin(let_ada_read_secrets(&tokens, &cluster)).await;
+    }
     let node = Arc::new((tokens, cluster));
     *shared = Arc::downgrade(&node);
     node

@@ -96,6 +96,7 @@ async fn new_leader_finishes_interrupted_erasure() {
 async fn new_leader_finishes_interrupted_reencryption() {
     let mut fixture = Fixture::start().await;
     let marked = schema(json!({"patternProperties": {"^k": {"x-confman-encrypted": true}}}));
+    fixture.admins.grant_secrets().await;
     fixture.admins.govern("/app", marked).await;
     fixture.admins.reencrypt("/app").await;
     fixture.interrupt().await;

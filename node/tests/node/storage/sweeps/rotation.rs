@@ -85,6 +85,7 @@ async fn reencrypt_while_reading(cluster: &Cluster, admins: &Admins) {
 async fn old_key_can_be_removed_after_unnoticed_reencryption() {
     let (mut cluster, tokens) = start(Settings::nodes(1)).await;
     let admins = Admins::new(&cluster, &tokens, 0);
+    admins.grant_secrets().await;
     let open = write_secrets(&admins).await;
     let plain = ["old", "live"].map(marker);
     for marker in &plain {
