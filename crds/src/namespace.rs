@@ -157,15 +157,21 @@ pub struct ClusterRef {
 }
 
 /// Role assignments: at most 256 subjects in all. The roles are `viewer`, `editor`, `publisher` and `admin`; each
-/// includes the permissions of those before it.
+/// includes the permissions of those before it, apart from reading secrets. That needs `secretReader`, or for a machine
+/// `viewer`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Roles {
-    /// Subjects that can read published values.
+    /// Subjects that can read published values. The machines among them also get secrets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]
     #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
     pub viewer: Vec<String>,
+    /// Subjects that can read published values, including secrets. No other role includes this one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("x-kubernetes-list-type" = "set"))]
+    #[garde(length(max = 256), inner(length(chars, min = 1, max = 320)))]
+    pub secret_reader: Vec<String>,
     /// Subjects that can read, and submit changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "set"))]

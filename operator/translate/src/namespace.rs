@@ -109,6 +109,7 @@ pub fn namespace_path(spec: &ConfigNamespaceSpec) -> Result<NamespacePath, Field
 fn convert_roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
     let Roles {
         viewer,
+        secret_reader,
         editor,
         publisher,
         admin,
@@ -116,6 +117,7 @@ fn convert_roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
     let mut assignments = BTreeMap::new();
     for (role, given) in [
         (Role::Viewer, viewer),
+        (Role::SecretReader, secret_reader),
         (Role::Editor, editor),
         (Role::Publisher, publisher),
         (Role::Admin, admin),

@@ -237,7 +237,8 @@ fn kubernetes_namespace_of(subject: &Principal) -> Option<&str> {
 
 /// Whether `object` needs a copy in the Kubernetes namespace `namespace`.
 fn needs_copy_in(object: &ConfigNamespace, namespace: &str) -> bool {
-    let viewers = object.spec.roles.iter().flat_map(|roles| &roles.viewer);
+    let roles = object.spec.roles.iter();
+    let viewers = roles.flat_map(|roles| roles.viewer.iter().chain(&roles.secret_reader));
     let mut viewers = viewers.filter_map(|subject| Principal::parse(subject).ok());
     object.metadata.namespace.as_deref() == Some(namespace)
         || viewers.any(|viewer| kubernetes_namespace_of(&viewer) == Some(namespace))

@@ -1,6 +1,8 @@
 //! The sync step, which follows the declaration: reads the namespace's live status from the cluster, relays governance
 //! reviews, and writes the projected `ConfigMap`s, the webhook secrets and the cluster's CA.
 
+use std::collections::BTreeSet;
+
 use confman_api::access::Role;
 use confman_api::client::OperatorClient;
 use confman_api::projection::{NamespaceStatus, PendingGovernance};
@@ -162,8 +164,11 @@ pub(super) async fn sync_namespace(
     };
 
     let accepted = namespaces.iter().find(|declared| declared.path == path);
-    let viewers = accepted.and_then(|declared| declared.settings.governance.roles.get(&Role::Viewer));
-    let connecting = connection::sync(object, viewers, observed.offer.as_ref(), context);
+    let viewers = accepted.map(|declared| {
+        let lists = [Role::Viewer, Role::SecretReader].map(|role| declared.settings.governance.roles.get(&role));
+        lists.into_iter().flatten().flatten().cloned().collect::<BTreeSet<_>>()
+    });
+    let connecting = connection::sync(object, viewers.as_ref(), observed.offer.as_ref(), context);
     let (connection, ca_failure) = Box::pin(connecting).await?;
 
     let delivery_report = object.status.as_ref().and_then(delivery::namespace_report);
