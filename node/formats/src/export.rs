@@ -20,6 +20,9 @@ use crate::write::to_flat_text;
 
 pub type Values = BTreeMap<ConfigKey, ConfigValue>;
 
+/// Stands for a secret in an export with masks. An import refuses it.
+pub const SECRET_MASK: &str = "<confman-masked-secret>";
+
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
 pub struct ExportError {

@@ -7,6 +7,7 @@ use confman_core::ids::ConfigKey;
 use confman_core::value::ConfigValue;
 
 use crate::credentials::{Findings, holds_credential, is_translation};
+use crate::export::SECRET_MASK;
 use crate::folders;
 use crate::format::Format;
 use crate::limits;
@@ -197,12 +198,25 @@ impl Importer<'_> {
         self.imported.lists.extend(&lists);
         let is_translation = is_translation(&members);
         for (name, node) in members {
-            if let Err(message) = self.add_entry(&name, &node, format, is_translation) {
+            let added = self.add_entry(&name, &node, format, is_translation);
+            if let Err(message) = added.and_then(|()| self.check_not_masked(&name)) {
                 self.report.add(message.at_line(node.line).for_key(&name));
             }
             if self.imported.entries.len() + self.imported.skipped.len() > limits::MAX_KEYS {
                 return Err(too_many());
             }
+        }
+        Ok(())
+    }
+
+    fn check_not_masked(&self, name: &str) -> Result<(), Message> {
+        let entry = ConfigKey::parse(name)
+            .ok()
+            .and_then(|key| self.imported.entries.get(&key));
+        if entry.is_some_and(|it| String::from_utf8_lossy(it.value.canonical_bytes()).contains(SECRET_MASK)) {
+            return Err(Message::error(
+                "this is the mask of a secret, not its value; remove it, or export again with --show-secrets",
+            ));
         }
         Ok(())
     }

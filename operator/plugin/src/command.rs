@@ -36,6 +36,7 @@ mod review;
 mod rollback;
 mod rollout;
 mod search;
+mod secrets;
 mod status;
 mod submit;
 mod tree;

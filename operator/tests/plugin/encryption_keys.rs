@@ -33,16 +33,22 @@ async fn key_is_rotated_and_retired_without_losing_values() {
     assert_shows(&confirm("approve --context bob"), 0, &["published"]);
     let schema = json!({"properties": {"token": {"x-confman-encrypted": true}}}).to_string();
     let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
-    let patch = json!({"spec": {"schema": {"inline": schema}}});
+    let patch = json!({"spec": {"schema": {"inline": schema}, "roles": {"secretReader": ["user:ada"]}}});
     namespaces.merge("payments", &patch).await.expect("platform governs");
     eventually("the schema is in force", async || {
-        // Does nothing unless the schema needs a second admin.
+        // The role needs a second admin.
         confirm("approve namespace/payments --context bob");
         let (screen, _) = keys("payments");
         ensure(
             screen.contains("versions: 1") && screen.contains("reencrypt /teams/payments"),
             screen,
         )
+    })
+    .await;
+    eventually("ada reads secrets", async || {
+        confirm("approve namespace/payments --context bob");
+        let (screen, code) = run("get payments/token --show-secrets");
+        ensure(code == 0, screen)
     })
     .await;
     assert_shows(&keys("reencrypt /teams/payments"), 0, &["old yes 1"]);
@@ -75,5 +81,5 @@ async fn key_is_rotated_and_retired_without_losing_values() {
     assert_eq!(secret.data.as_ref().expect("entries")["keys"].0, NEW.as_bytes());
     cluster.nodes.mount(&secret, "sealing");
     await_keys(|screen| screen.contains("new yes 1") && !screen.contains("old")).await;
-    assert_shows(&run("get payments/token"), 0, &["hunter2"]);
+    assert_shows(&run("get payments/token --show-secrets"), 0, &["hunter2"]);
 }

@@ -125,7 +125,26 @@ async fn namespace_inheriting_secret_waits_for_second_admin() {
     assert_shows(&tree.run("get eu/token --context dan"), 4, &[]);
     assert_shows(&tree.approve("namespace/eu", "bob"), 0, &["its spec is applied"]);
     tree.namespaces.wait_condition("eu", "Ready", "True").await;
-    assert_shows(&tree.run("get eu/token --context dan"), 0, &["OLD_TOKEN"]);
+    for (line, code, shown) in [
+        ("get eu", 0, "(secret)"),
+        ("get eu/token", 2, "--show-secrets"),
+        ("get eu -o json", 2, "--mask-secrets"),
+        ("get eu/token --show-secrets", 3, "secretReader"),
+        ("export eu --effective", 2, "--show-secrets"),
+        ("export eu --effective --mask-secrets", 0, "<confman-masked-secret>"),
+    ] {
+        let output = tree.run(&format!("{line} --context dan"));
+        assert_shows(&output, code, &[shown]);
+        assert!(!output.0.contains("OLD_TOKEN"), "{line}: {}", output.0);
+    }
+    tree.change("eu", json!({"roles": {"secretReader": ["user:dan"]}}), PENDING)
+        .await;
+    assert_shows(&tree.approve("namespace/eu", "bob"), 0, &["its spec is applied"]);
+    tree.namespaces.wait_condition("eu", "Ready", "True").await;
+    for line in ["get eu/token", "export eu --effective"] {
+        let output = tree.run(&format!("{line} --show-secrets --context dan"));
+        assert_shows(&output, 0, &["OLD_TOKEN"]);
+    }
 
     let name = tree.submit(
         "eu/token env://NEW_TOKEN --secret-ref",

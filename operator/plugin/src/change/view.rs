@@ -1,5 +1,6 @@
 //! Reads a namespace's effective values, and builds a request that changes the namespace's own values. Used by
-//! `compare`, `edit`, `export`, `import` and `promote`.
+//! `compare`, `edit`, `export`, `import` and `promote`. Secrets are masked: a `sensitive` value is `null`, and must not be
+//! parsed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -56,7 +57,7 @@ impl EffectiveView {
 
     /// Reads the namespace at `path` without using Kubernetes.
     pub(crate) async fn from_nodes(nodes: &NodeConnection, path: NamespacePath) -> Result<Self, Failure> {
-        let values = collect_pages(async |paging| nodes.client.list_effective_values(&path, &paging).await).await;
+        let values = collect_pages(async |paging| nodes.client.list_masked_values(&path, &paging).await).await;
         let values = values.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
         let values = values.into_iter().map(|value| (value.key.clone(), value)).collect();
         Ok(Self {
@@ -70,10 +71,20 @@ impl EffectiveView {
 
     /// Leaves the temporary changes out, so that an edit of the values does not make one permanent by accident.
     /// A failed value stays, since a request must replace it, and has its `failure`.
-    pub(crate) async fn into_permanent(mut self) -> Result<Self, Failure> {
+    pub(crate) async fn into_permanent(self) -> Result<Self, Failure> {
+        Box::pin(self.read_permanent(true)).await
+    }
+
+    /// Like [`Self::into_permanent`]. Unless it `masks_secrets`, the result has them, and the caller needs that right.
+    pub(crate) async fn read_permanent(mut self, masks_secrets: bool) -> Result<Self, Failure> {
         let (nodes, path) = (&self.nodes, &self.path);
-        let listed =
-            collect_pages(async |paging| nodes.client.list_values_with_failures(path, false, &paging).await).await;
+        let listed = collect_pages(async |paging| {
+            nodes
+                .client
+                .list_values_with_failures(path, masks_secrets, &paging)
+                .await
+        })
+        .await;
         let listed = listed.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
         let permanent: BTreeMap<_, _> = listed.into_iter().map(|value| (value.key.clone(), value)).collect();
         let source = |value: &EffectiveValueView| (value.origin.clone(), value.version);

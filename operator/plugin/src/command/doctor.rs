@@ -15,6 +15,7 @@ mod namespace;
 mod rbac;
 mod rollouts;
 mod schemas;
+mod secret_readers;
 mod storage;
 mod stricter_defaults;
 mod tls;
@@ -101,8 +102,10 @@ async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanClust
         return std::array::from_fn(|_| skipped_without_cluster());
     };
     let nodes = NodeConnection::for_cluster(connection, cluster, None).await;
+    let mut identity = identity::check(nodes.as_ref(), cluster).await;
+    identity.extend(Box::pin(secret_readers::check(nodes.as_ref().ok(), cluster)).await);
     [
-        identity::check(nodes.as_ref(), cluster).await,
+        identity,
         inheritance::check(nodes.as_ref().ok()).await,
         storage::check(nodes.as_ref().ok()).await,
         vec![tls::check(nodes.as_ref().ok(), cluster).await],

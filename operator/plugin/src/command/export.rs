@@ -9,7 +9,7 @@ use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
-use confman_formats::export::{self, Values};
+use confman_formats::export::{self, SECRET_MASK, Values};
 use confman_formats::options::{ArrayStyle, parse_separator};
 use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::properties;
@@ -18,6 +18,7 @@ use serde_json::Value;
 
 use self::preview::Preview;
 use super::key_path::spelling_hint;
+use super::secrets::SecretArgs;
 use crate::backend::{Backend, Target};
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
@@ -66,6 +67,8 @@ pub(crate) struct Export {
     /// Fail unless the request has this digest.
     #[arg(long, requires = "request")]
     digest: Option<String>,
+    #[command(flatten)]
+    secrets: SecretArgs,
 }
 
 pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
@@ -75,20 +78,30 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
             digest: args.digest.as_deref(),
             namespace: args.name.as_deref(),
             key: args.key.as_ref(),
+            masks_secrets: args.secrets.masks(),
         };
         Box::pin(preview.read(options)).await?
     } else {
         Box::pin(read_published(options, args)).await?
     };
 
-    let is_sensitive = selected.iter().any(|item| item.sensitive);
+    args.secrets.check_output(&selected)?;
+    let has_secrets = selected.iter().any(|item| item.sensitive);
+    let is_sensitive = has_secrets && !args.secrets.masks();
     let mut values = Values::new();
     for item in selected {
-        values.insert(item.key, parse_value(item.value.get(), item.value_type)?);
+        let value = if item.sensitive && args.secrets.masks() {
+            parse_value(&Value::from(SECRET_MASK).to_string(), ValueType::String)
+        } else {
+            parse_value(item.value.get(), item.value_type)
+        };
+        values.insert(item.key, value?);
     }
 
     if is_sensitive {
         print_notice("warning: the export has sensitive values");
+    } else if has_secrets {
+        print_notice("warning: the export has masks instead of its secrets, so it is only for reading");
     }
     for (key, value) in &values {
         if value.value_type() == ValueType::SecretRef {
@@ -125,7 +138,9 @@ async fn read_published(options: &Options, args: &Export) -> Result<(NamespacePa
     let name = args.name.as_deref().unwrap_or_default();
     let backend = Backend::select(options, Target::Namespace(name)).await?;
     let view = backend.read(name).await?;
-    let view = Box::pin(view.into_permanent()).await?;
+    // The nodes count only a read without masks as one of an application.
+    let masks_secrets = args.secrets.masks() && view.values.values().any(|live| live.sensitive);
+    let view = Box::pin(view.read_permanent(masks_secrets)).await?;
     view.print_temporary_keys();
     if args.effective && args.key.is_none() {
         view.warn_about_mixed_lists();

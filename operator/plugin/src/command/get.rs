@@ -9,9 +9,11 @@ use confman_api::client::ClientError;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::NamespacePath;
 use confman_api::value::ValueType;
+use confman_formats::export::SECRET_MASK;
 use serde_json::json;
 
 use super::key_path::{self, Purpose};
+use super::secrets::SecretArgs;
 use crate::backend::{self, Backend};
 use crate::candidates;
 use crate::client::connection::Options;
@@ -29,6 +31,8 @@ pub(crate) struct Get {
     /// A key, or a namespace for its effective view. Default: the topmost `ConfigNamespace`, else /.
     #[arg(id = "place", value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     location: Option<String>,
+    #[command(flatten)]
+    secrets: SecretArgs,
 }
 
 /// Prints a key's bare value, so that scripts can use it, or a table for a namespace. `-o wide` also shows a key's
@@ -36,24 +40,33 @@ pub(crate) struct Get {
 pub(crate) async fn run(options: &Options, args: &Get) -> Result<(), Failure> {
     let Some(text) = &args.location else {
         let (nodes, location) = backend::connect_to_location(options, None).await?;
-        return print_location(options, &nodes, &location).await;
+        return print_location(options, &nodes, &location, args.secrets).await;
     };
     let print = async |backend: &Backend, path: &str| -> Result<(), Failure> {
         let (nodes, location) = backend.connect(Some(path)).await?;
-        print_location(options, &nodes, &location).await
+        print_location(options, &nodes, &location, args.secrets).await
     };
     Box::pin(key_path::run(options, text, Purpose::ReadValue, print)).await
 }
 
-async fn print_location(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
+async fn print_location(
+    options: &Options,
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+    secrets: SecretArgs,
+) -> Result<(), Failure> {
     let what = format!("read {}", location.path());
     let Some(key) = &location.key else {
-        return print_namespace(options, nodes, &location.namespace).await;
+        return print_namespace(options, nodes, &location.namespace, secrets).await;
     };
-    let value = nodes.client.get_effective_value(&location.namespace, key).await;
+    let value = if secrets.masks() {
+        nodes.client.get_masked_value(&location.namespace, key).await
+    } else {
+        nodes.client.get_effective_value(&location.namespace, key).await
+    };
     if let (Err(ClientError::Unreadable(_)), Ok(namespace)) = (&value, location.as_namespace()) {
         // The path is a namespace without a `ConfigNamespace` here, so the response was a page of its effective view.
-        return print_namespace(options, nodes, &namespace).await;
+        return print_namespace(options, nodes, &namespace, secrets).await;
     }
     let value = value.map_err(|error| nodes.to_failure(&what, &error))?;
     print_held_changes(nodes, &location.namespace).await;
@@ -62,9 +75,15 @@ async fn print_location(options: &Options, nodes: &NodeConnection, location: &Co
             FailureKind::NotFound.with_message(format!("{} has no value, or you may not read it.", location.path()))
         );
     };
-    let output = options.output;
+    let (output, values) = (options.output, std::slice::from_ref(&value));
+    if !output.is_wide() {
+        secrets.check_output(values)?;
+    }
     if output.is_wide() || output.is_machine_readable() {
-        return output.print(&value, || format_table(std::slice::from_ref(&value)));
+        return output.print(&value, || format_table(values, secrets));
+    }
+    if value.sensitive && secrets.masks() {
+        return write(&format!("{SECRET_MASK}\n"));
     }
     if let Some(end) = value.expires_at {
         print_notice(&format!("note: this value is temporary; it expires at {end}"));
@@ -72,9 +91,21 @@ async fn print_location(options: &Options, nodes: &NodeConnection, location: &Co
     write_value(&value)
 }
 
-async fn print_namespace(options: &Options, nodes: &NodeConnection, namespace: &NamespacePath) -> Result<(), Failure> {
-    let values = collect_pages(async |paging| nodes.client.list_effective_values(namespace, &paging).await).await;
+async fn print_namespace(
+    options: &Options,
+    nodes: &NodeConnection,
+    namespace: &NamespacePath,
+    secrets: SecretArgs,
+) -> Result<(), Failure> {
+    let values = if secrets.masks() {
+        collect_pages(async |paging| nodes.client.list_masked_values(namespace, &paging).await).await
+    } else {
+        collect_pages(async |paging| nodes.client.list_effective_values(namespace, &paging).await).await
+    };
     let values = values.map_err(|error| nodes.to_failure(&format!("read {namespace}"), &error))?;
+    if options.output.is_machine_readable() {
+        secrets.check_output(&values)?;
+    }
     print_held_changes(nodes, namespace).await;
     options
         .output
@@ -83,7 +114,7 @@ async fn print_namespace(options: &Options, nodes: &NodeConnection, namespace: &
                 "{namespace} has no values.\nTo list the namespaces and keys below it: {KUBECTL_CONFMAN} tree \
                  {namespace}\n"
             ),
-            values => format_table(values),
+            values => format_table(values, secrets),
         })
 }
 
@@ -117,14 +148,19 @@ fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {
     write(&(sanitize(&text) + end))
 }
 
-fn format_table(values: &[EffectiveValueView]) -> String {
+fn format_table(values: &[EffectiveValueView], secrets: SecretArgs) -> String {
     let mut headings = vec!["KEY", "VALUE", "TYPE", "VERSION", "FROM", "PUBLISHED"];
     headings.extend(values.iter().find_map(|value| value.expires_at).map(|_| "EXPIRES"));
     let mut table = Table::new(&headings);
     for value in values {
+        let shown: Cell = if value.sensitive && secrets.masks() {
+            Cell::styled("(secret)", DIM)
+        } else {
+            excerpt(value.value.get(), 60).into()
+        };
         table.add_row([
             value.key.shown().into(),
-            excerpt(value.value.get(), 60).into(),
+            shown,
             value.value_type.to_string().into(),
             value.version.to_string().into(),
             value.origin.as_str().into(),

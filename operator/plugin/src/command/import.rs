@@ -229,10 +229,20 @@ async fn plan_changes(
     // This moves each placeholder that would replace a real credential from `imported.entries` to `imported.skipped`.
     print_messages(&imported.keep_live_credentials(|key| {
         let live = view.values.get(key)?;
-        Some((parse_live_value(live).ok()?, live.sensitive))
+        // The mask of a secret is JSON's null, whatever its type.
+        let value_type = if live.sensitive {
+            ValueType::Null
+        } else {
+            live.value_type
+        };
+        Some((parse_value(live.value.get(), value_type).ok()?, live.sensitive))
     }));
 
-    let live = |key: &ConfigKey| view.own_value(key).map(parse_live_value).transpose();
+    let secrets = Box::pin(read_replaced_secrets(view, imported)).await;
+    let live = |key: &ConfigKey| match view.own_value(key) {
+        Some(own) if own.sensitive => Ok(secrets.get(key).cloned()),
+        own => own.map(parse_live_value).transpose(),
+    };
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
         // An unchanged key is left out, unless the request is scheduled or on standby, or the live value expires. It is
@@ -262,7 +272,6 @@ async fn plan_changes(
 
     let (mut diff, mut keys) = (String::new(), BTreeMap::<&str, Vec<&ConfigKey>>::new());
     for (key, after) in &changes {
-        let before = live(key)?;
         let lines = if sensitive.marked.contains(key) || is_sensitive_or_credential(view, imported, key) {
             " a secret value, which is not shown here\n".to_owned()
         } else if sensitive.unknown.contains(key) {
@@ -274,7 +283,7 @@ async fn plan_changes(
             changes::render_between(replaced.as_ref(), after.as_ref())
         };
         diff.extend(["@ ", &*key.shown(), "\n", &lines]);
-        let kind = match (before, after) {
+        let kind = match (view.own_value(key), after) {
             (None, _) => "added",
             (Some(_), Some(_)) => "changed",
             (Some(_), None) => "deleted",
@@ -323,6 +332,26 @@ async fn plan_changes(
         Some(failure) => Err(failure),
         None => Ok(is_submitted.then_some(listed)),
     }
+}
+
+/// Reads the own secrets that the import has too, so that an unchanged one is left out. One that the caller may not read
+/// is missing from the result, and counts as changed.
+async fn read_replaced_secrets(view: &EffectiveView, imported: &ImportResult) -> BTreeMap<ConfigKey, ConfigValue> {
+    let mut secrets = BTreeMap::new();
+    for own in view.own_values() {
+        if own.sensitive
+            && imported.entries.contains_key(&own.key)
+            && let Ok(Some(found)) = view
+                .nodes
+                .client
+                .get_value_at_version(&view.path, &own.key, own.version)
+                .await
+            && let Ok(value) = parse_value(found.value.get(), found.value_type)
+        {
+            secrets.insert(own.key.clone(), value);
+        }
+    }
+    secrets
 }
 
 /// Returns the own keys to delete: those that an adopted edit removes, with `prune` all that the sources lack, and

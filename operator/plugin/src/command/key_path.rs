@@ -326,7 +326,7 @@ pub(super) async fn exists(
     let Some(key) = &location.key else {
         return Ok(true);
     };
-    let found = match Box::pin(nodes.client.get_effective_value(&location.namespace, key)).await {
+    let found = match Box::pin(nodes.client.get_masked_value(&location.namespace, key)).await {
         // The path of a namespace returns a page of its view.
         Err(ClientError::Unreadable(_)) if location.as_namespace().is_ok() => Ok(true),
         Ok(None) if includes_deleted => {

@@ -189,6 +189,14 @@ async fn fetch_version(
     let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| unreadable(&error))?;
     let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
     let what = format!("read version {version} of {}", shown_path(&path, key));
+    // The key may have become a secret since the request was made. A diff masks that, and a read by version does not.
+    let diff = nodes.client.diff_versions(&path, key, (Some(0), Some(version))).await;
+    if diff
+        .map_err(|error| nodes.to_failure(&what, &error))?
+        .is_some_and(|it| it.diff.masked)
+    {
+        return Err(FailureKind::Rejected.with_message("the value that it replaces is a secret"));
+    }
     let found = nodes.client.get_value_at_version(&path, key, version).await;
     let found = found.map_err(|error| nodes.to_failure(&what, &error))?;
     found.ok_or_else(|| {

@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::{findings, import_file, values};
+use crate::export::SECRET_MASK;
 
 const URI: &str = "https://shop.vault.azure.net/secrets/db";
 const REFERENCE: &str = "keyvault://shop.vault.azure.net/secrets/db";
@@ -10,6 +11,14 @@ const REFERENCE: &str = "keyvault://shop.vault.azure.net/secrets/db";
 /// Returns a manifest that has `setting` on line 7.
 fn config_map(setting: &str) -> String {
     format!("apiVersion: v1\nkind: ConfigMap\ndata:\n  app.conf: |\n\n    a = b\n    {setting}\n")
+}
+
+#[test]
+fn masked_export_is_refused() {
+    for query in ["", "credentials=allow", "key=app"] {
+        let imported = import_file("app.yaml", format!("port: 80\ndsn: \"{SECRET_MASK}\"\n"), query);
+        assert!(imported.has_errors() && imported.entries.is_empty(), "{query}");
+    }
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use confman_api::digest::Digest;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::ConfigKey;
 use confman_api::setting_name::to_shown;
@@ -25,8 +26,8 @@ pub(super) struct Difference<'a> {
     pub(super) key: &'a ConfigKey,
     /// Whether any view marks the key as sensitive. Its value is then hidden in all of them.
     pub(super) is_sensitive: bool,
-    /// One for each view; `None` where the key has no value.
-    sides: Vec<Option<(&'a EffectiveValueView, ConfigValue)>>,
+    /// One for each view; `None` where the key has no value. A secret is masked, and has no `ConfigValue`.
+    sides: Vec<Option<(&'a EffectiveValueView, Option<ConfigValue>)>>,
 }
 
 impl<'a> Comparison<'a> {
@@ -36,8 +37,10 @@ impl<'a> Comparison<'a> {
         let keys: BTreeSet<_> = views.iter().flat_map(|view| view.values.keys()).collect();
         let mut comparison = Self::default();
         for key in keys {
-            let parse =
-                |live: &'a EffectiveValueView| parse_value(live.value.get(), live.value_type).map(|it| (live, it));
+            let parse = |live: &'a EffectiveValueView| {
+                let value = (!live.sensitive).then(|| parse_value(live.value.get(), live.value_type));
+                value.transpose().map(|it| (live, it))
+            };
             let sides = views.iter().map(|view| view.values.get(key).map(parse).transpose());
             let sides = sides.collect::<Result<Vec<_>, _>>()?;
             let is_everywhere = sides.iter().all(Option::is_some);
@@ -48,7 +51,7 @@ impl<'a> Comparison<'a> {
             };
             if skips_sensitive && difference.is_sensitive && is_everywhere {
                 comparison.not_compared.push(key);
-            } else if (1..views.len()).any(|side| difference.value(side) != difference.value(0)) {
+            } else if (1..views.len()).any(|side| difference.identity(side) != difference.identity(0)) {
                 comparison.differences.push(difference);
             }
         }
@@ -77,7 +80,13 @@ impl<'a> Comparison<'a> {
 
 impl Difference<'_> {
     pub(super) fn value(&self, side: usize) -> Option<&ConfigValue> {
-        Some(&self.sides.get(side)?.as_ref()?.1)
+        self.sides.get(side)?.as_ref()?.1.as_ref()
+    }
+
+    /// Identifies the value of `side`, which for a secret only its keyed digest can.
+    pub(super) fn identity(&self, side: usize) -> Option<Digest> {
+        let (live, value) = self.sides.get(side)?.as_ref()?;
+        Some(value.as_ref().map_or(live.digest, ConfigValue::digest))
     }
 
     pub(super) fn to_json(&self, side: usize) -> Option<Value> {

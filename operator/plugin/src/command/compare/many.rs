@@ -111,10 +111,9 @@ fn render_comparison(names: &[&str], comparison: &Comparison<'_>, is_wide: bool)
     }
     let mut table = Table::new(&[&["KEY"], names].concat());
     for difference in &comparison.differences {
-        let values: Vec<_> = (0..names.len()).map(|side| difference.value(side)).collect();
-        let cells = values.iter().map(|value| match value {
+        let cells = (0..names.len()).map(|side| match difference.value(side) {
+            _ if difference.is_sensitive && difference.identity(side).is_some() => Cell::styled("(sensitive)", DIM),
             None => Cell::styled("(no value)", DIM),
-            Some(_) if difference.is_sensitive => Cell::styled("(sensitive)", DIM),
             Some(value) => format_value(value, is_wide).into(),
         });
         table.add_row([difference.key.shown().into()].into_iter().chain(cells));

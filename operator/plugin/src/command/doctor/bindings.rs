@@ -139,7 +139,9 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal, admission: &Principa
         for (held, subject) in kubernetes_subjects(object) {
             for (minimum, role) in TEAM_ROLES.into_iter().filter(|(minimum, _)| held >= *minimum) {
                 let proof = match minimum {
-                    Role::Viewer | Role::Editor => (("create", "publishrequests.confman.io"), None),
+                    Role::Viewer | Role::SecretReader | Role::Editor => {
+                        (("create", "publishrequests.confman.io"), None)
+                    }
                     Role::Publisher => (("approve", "confignamespaces.confman.io"), Some(object.name_any())),
                     Role::Admin => (("govern", "confignamespaces.confman.io"), Some(object.name_any())),
                 };

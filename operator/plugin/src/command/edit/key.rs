@@ -29,7 +29,7 @@ pub(super) async fn find(options: &Options, text: &str) -> Result<(Backend, Opti
         let Some(key) = &location.key else {
             return Ok((backend.clone(), None));
         };
-        let found = Box::pin(nodes.client.get_effective_value(&location.namespace, key)).await;
+        let found = Box::pin(nodes.client.get_masked_value(&location.namespace, key)).await;
         match found {
             // `key_path::run` may call this again with another way to divide `text` into a namespace and a key.
             Ok(Some(_)) if path == text => Ok((backend.clone(), Some(location))),

@@ -23,6 +23,7 @@ pub(super) struct Preview<'a> {
     /// `None` stands for the request's own namespace.
     pub(super) namespace: Option<&'a str>,
     pub(super) key: Option<&'a ConfigKey>,
+    pub(super) masks_secrets: bool,
 }
 
 impl Preview<'_> {
@@ -37,15 +38,16 @@ impl Preview<'_> {
         };
 
         // A name can be used again, but an ID always stands for the same values.
-        let id = &request.id;
+        let (id, masks) = (&request.id, self.masks_secrets);
         let values = match self.key {
             Some(key) => nodes
                 .client
-                .get_value_after_request(&path, key, id)
+                .get_value_after_request(&path, key, id, masks)
                 .await
                 .map(|found| found.into_iter().collect()),
             None => {
-                collect_pages(async |paging| nodes.client.list_values_after_request(&path, id, &paging).await).await
+                collect_pages(async |paging| nodes.client.list_values_after_request(&path, id, masks, &paging).await)
+                    .await
             }
         };
         let mut values: Vec<_> = values.map_err(|error| self.to_failure(&nodes, &path, &error))?;
@@ -79,7 +81,9 @@ impl Preview<'_> {
             .message
             .push_str(match error.problem().map(|problem| problem.status) {
                 Some(400) => ".\n--request needs the request's namespace or a descendant",
-                Some(403) if self.key.is_none() => ".\n--key exports one key",
+                Some(403) if self.key.is_none() => {
+                    ".\n--key exports one key, and --mask-secrets the view without secrets"
+                }
                 Some(_) | None => "",
             });
         failure

@@ -158,7 +158,12 @@ pub(super) fn revoke_roles(state: &State, object: &ConfigNamespace) -> Option<Js
         .filter(|it| it.kind == "User");
     let users: Vec<_> = bound.map(|it| Principal::user(&it.name).to_string()).collect();
     let mut kept = granted.clone();
-    for subjects in [&mut kept.editor, &mut kept.publisher, &mut kept.admin] {
+    for subjects in [
+        &mut kept.secret_reader,
+        &mut kept.editor,
+        &mut kept.publisher,
+        &mut kept.admin,
+    ] {
         // Kubernetes' own groups, such as `system:serviceaccounts`, have machines among their members.
         subjects.retain(|subject| !subject.starts_with("group:") || subject.starts_with("group:system:"));
         subjects.retain(|subject| !users.contains(subject));

@@ -32,7 +32,14 @@ pub(super) fn desired(
         grant(object.spec.roles.get_or_insert_default(), role, member);
     }
     if let Some(reader) = reader {
-        grant(object.spec.roles.get_or_insert_default(), Role::Viewer, reader);
+        // Unlike a stronger role, this one gives an application its secrets.
+        let (viewers, reader) = (
+            &mut object.spec.roles.get_or_insert_default().viewer,
+            reader.to_string(),
+        );
+        if !viewers.contains(&reader) {
+            viewers.push(reader);
+        }
     }
     if !needs_projection {
         return Ok(object);
@@ -48,7 +55,7 @@ pub(super) fn desired(
 
 pub(super) fn has_role(object: &ConfigNamespace, subject: &Principal) -> bool {
     let roles = object.spec.roles.iter();
-    let mut lists = roles.flat_map(|it| [&it.viewer, &it.editor, &it.publisher, &it.admin]);
+    let mut lists = roles.flat_map(|it| [&it.viewer, &it.secret_reader, &it.editor, &it.publisher, &it.admin]);
     lists.any(|subjects| subjects.contains(&subject.to_string()))
 }
 

@@ -64,16 +64,13 @@ pub(super) async fn select(
     let mut failed = Vec::new();
     for source in values {
         let (key, target) = (&source.key, to.values.get(&source.key));
-        let value = Some(parse_value(source.value.get(), source.value_type)?);
-        let current = target.map(|it| parse_value(it.value.get(), it.value_type));
         let is_sensitive = source.sensitive || target.is_some_and(|target| target.sensitive);
         let may_skip = target.is_some_and(|live| change_set.may_skip(live));
-        // Secrets are not compared between clusters, so they are reported below even if they are equal.
-        if may_skip && !(is_sensitive && crosses_clusters) && value == current.transpose()? {
-            continue;
-        }
-
         if is_sensitive {
+            // Secrets have keyed digests, which say nothing between clusters.
+            if may_skip && !crosses_clusters && target.is_some_and(|live| live.digest == source.digest) {
+                continue;
+            }
             let why = if crosses_clusters {
                 "is neither compared nor copied between clusters"
             } else if to_context.backend.kubernetes().is_some() {
@@ -86,6 +83,12 @@ pub(super) async fn select(
                 return Err(FailureKind::Rejected.with_message(why));
             }
             print_notice(&format!("skipped: {why}"));
+            continue;
+        }
+
+        let value = Some(parse_value(source.value.get(), source.value_type)?);
+        let current = target.map(|it| parse_value(it.value.get(), it.value_type));
+        if may_skip && value == current.transpose()? {
             continue;
         }
 
