@@ -18,7 +18,7 @@ export function useLogin(): Login {
   return login;
 }
 
-const ROLES = ["viewer", "editor", "publisher", "admin"] as const;
+const ROLES = ["viewer", "secretReader", "editor", "publisher", "admin"] as const;
 type Role = (typeof ROLES)[number];
 
 /** Also looks at the namespaces above, since `whoami` lists at most 1,000 roles. */
@@ -29,6 +29,11 @@ function hasRole({ roles }: Login["me"], { path, effective }: Namespace, needed:
     ({ role, namespace }) =>
       enough.includes(role) && (paths.includes(namespace) || (role === "admin" && namespace === "/")),
   );
+}
+
+/** Whether `role` allows more than reading. */
+export function canWrite(role: string): boolean {
+  return role !== "viewer" && role !== "secretReader";
 }
 
 export function useIsAdmin(namespace: Namespace | undefined): boolean {

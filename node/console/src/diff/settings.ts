@@ -23,6 +23,7 @@ const NAMES = new Map(
     owner: "Owner",
     inherit: "Inherit values, roles and schemas",
     "roles.viewer": "Viewers",
+    "roles.secretReader": "Secret readers",
     "roles.editor": "Editors",
     "roles.publisher": "Publishers",
     "roles.admin": "Admins",

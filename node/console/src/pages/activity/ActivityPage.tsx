@@ -10,7 +10,7 @@ import { deliveriesInterval } from "../../api/polling";
 import { allPages, MAX_PAGE, usePages } from "../../api/queries";
 import type { Schemas } from "../../api/types";
 import { TYPING_PAUSE_MS } from "../../api/writes";
-import { useLogin } from "../../auth/login";
+import { canWrite, useLogin } from "../../auth/login";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { NamespaceSelect, PageHeader } from "../../components/page";
 import { Empty, ErrorAlert, LoadMore, Pending } from "../../components/states";
@@ -92,7 +92,7 @@ export function ActivityPage({ namespace }: { namespace: string }): ReactNode {
         title="Activity"
         actions={
           <>
-            {me.roles.some(({ role }) => role !== "viewer") && (
+            {me.roles.some(({ role }) => canWrite(role)) && (
               <Button variant="default" leftSection={<HistoryIcon />} onClick={() => setRestoring(true)}>
                 Restore to a time
               </Button>

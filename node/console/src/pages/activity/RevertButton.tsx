@@ -7,7 +7,7 @@ import { Link } from "wouter";
 
 import { requestQuery, useNamespace } from "../../api/queries";
 import { useDryRun } from "../../api/writes";
-import { useLogin } from "../../auth/login";
+import { canWrite, useLogin } from "../../auth/login";
 import { useOpenRequests } from "../../components/OpenRequests";
 import { requestedChanges } from "../../diff/changes";
 import { ProposeDialog } from "../../diff/ProposeDialog";
@@ -64,8 +64,7 @@ export function RevertButton({ change }: { change: Activity }): ReactNode {
   const { namespace, request, time } = change;
   const [open, setOpen] = useState<"revert" | "restore">();
   const isReadable = useNamespace(namespace) !== undefined;
-  const mayRevert =
-    isReadable && me.roles.some((held) => held.role !== "viewer" && isWithin(namespace, held.namespace));
+  const mayRevert = isReadable && me.roles.some((held) => canWrite(held.role) && isWithin(namespace, held.namespace));
   const pending = usePendingRevert(change, mayRevert);
   if (!mayRevert) return null;
   if (change.keys.some(({ before }) => before?.erased)) return null;

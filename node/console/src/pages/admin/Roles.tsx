@@ -18,6 +18,7 @@ const ROLES = {
   editor: "editor: also submits",
   publisher: "publisher: also approves",
   admin: "admin: also changes settings",
+  secretReader: "secretReader: reads, with secrets",
 };
 
 export interface Grant {

@@ -29,7 +29,7 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
   const lineage = [namespace, ...ancestors];
   const schemas = useSchemas(lineage);
   const grants = lineage.flatMap((each) =>
-    (["admin", "publisher", "editor", "viewer"] as const).flatMap((role) =>
+    (["admin", "publisher", "editor", "secretReader", "viewer"] as const).flatMap((role) =>
       (each.settings.governance.roles?.[role] ?? []).map((subject) => ({ subject, role, from: each.path })),
     ),
   );
