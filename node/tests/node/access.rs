@@ -12,6 +12,7 @@ mod login;
 pub(crate) mod renewal;
 mod routes;
 mod secret_marker;
+pub(crate) mod secret_sweep;
 mod secrets;
 mod tokens;
 mod trust;

@@ -4,5 +4,6 @@ mod attempts;
 mod outbox;
 mod receiver;
 mod rotation;
+mod secret_sweep;
 mod status;
 mod verify;
