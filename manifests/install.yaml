@@ -16,7 +16,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: confignamespaces.confman.io
 spec:
   group: confman.io
@@ -93,8 +95,8 @@ spec:
               deletionPolicy:
                 description: |-
                   What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
-                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
-                  namespace that stays keeps its roles. Default: `Retain`.
+                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and the
+                  object's roles and webhooks end in either case. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -141,9 +143,8 @@ spec:
                 properties:
                   allCopies:
                     description: |-
-                      Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
-                      requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-                      Default: false, which applies the limits only when a key is published.
+                      Whether the limits also apply every hour, and to deleted keys, deleted namespaces and closed requests. The nodes
+                      set it whenever the limits are set or edited, so send it only to extend older retention, which needs approval.
                     type: boolean
                   days:
                     description: Minimum number of days to retain a version.
@@ -415,8 +416,17 @@ spec:
                     maxItems: 256
                     type: array
                     x-kubernetes-list-type: set
+                  secretReader:
+                    description: Subjects that can read published values, including secrets. No other role includes this one.
+                    items:
+                      maxLength: 320
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: set
                   viewer:
-                    description: Subjects that can read published values.
+                    description: Subjects that can read published values. The machines among them also get secrets.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -911,8 +921,8 @@ spec:
                   protectInherited:
                     description: |-
                       Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-                      binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
-                      is true in a new cluster.
+                      binds its descendants, and turning it off needs approval. Default: inherited, else true, except below the
+                      accepted deploys of a cluster from before 0.3.
                     nullable: true
                     type: boolean
                   publish:
@@ -1109,8 +1119,8 @@ spec:
               deletionPolicy:
                 description: |-
                   What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
-                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
-                  namespace that stays keeps its roles. Default: `Retain`.
+                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and the
+                  object's roles and webhooks end in either case. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -3150,7 +3160,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: configsets.confman.io
 spec:
   group: confman.io
@@ -3677,7 +3689,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: confmanclusters.confman.io
 spec:
   group: confman.io
@@ -3829,9 +3843,8 @@ spec:
                     properties:
                       allCopies:
                         description: |-
-                          Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
-                          requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-                          Default: false, which applies the limits only when a key is published.
+                          Whether the limits also apply every hour, and to deleted keys, deleted namespaces and closed requests. The nodes
+                          set it whenever the limits are set or edited, so send it only to extend older retention, which needs approval.
                         type: boolean
                       days:
                         description: Minimum number of days to retain a version.
@@ -3950,8 +3963,8 @@ spec:
                       protectInherited:
                         description: |-
                           Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-                          binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
-                          is true in a new cluster.
+                          binds its descendants, and turning it off needs approval. Default: inherited, else true, except below the
+                          accepted deploys of a cluster from before 0.3.
                         nullable: true
                         type: boolean
                       publish:
@@ -4136,7 +4149,9 @@ spec:
                     maxItems: 64
                     type: array
                   clientCaPem:
-                    description: PEM CA certificates that verify people's client certificates (mutual TLS), in the realm `mtls`.
+                    description: |-
+                      PEM CA certificates that verify client certificates (mutual TLS), in the realm `mtls`. Their holders are machines
+                      unless `humans.include` or an alias names them.
                     maxLength: 65536
                     minLength: 1
                     nullable: true
@@ -4240,7 +4255,7 @@ spec:
                   humans:
                     description: |-
                       Which users count as people; only people can approve. Default: every user except the machine and shared admin
-                      accounts that `preset` knows.
+                      accounts that `preset` knows, and client certificates.
                     nullable: true
                     properties:
                       exclude:
@@ -4256,7 +4271,7 @@ spec:
                         description: |-
                           Users that count as people: up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*`
                           matches any text. A user name that is a bare ID counts only through a group, or through a pattern more specific
-                          than `user:*` and `user:REALM/*`. Default: `user:*`.
+                          than `user:*` and `user:REALM/*`. So does a client certificate, for which `user:mtls/*` is enough. Default: `user:*`.
                         items:
                           maxLength: 256
                           minLength: 1
@@ -4385,7 +4400,7 @@ spec:
                   preset:
                     description: |-
                       The platform that authenticates Kubernetes users, which decides the names that count as people; see
-                      `docs/security/platforms.md`. A cluster that reports `LegacyRules` keeps them until this is set. Default: `Generic`.
+                      `docs/security/platforms.md`. Default: `Generic`.
                     enum:
                     - Generic
                     - EKS
@@ -5777,6 +5792,13 @@ spec:
                 - clusterId
                 - time
                 type: object
+              claimsCheckedFor:
+                description: |-
+                  For a restored or adopted cluster: this object's UID, once the operator has set aside the paths whose
+                  `ConfigNamespace` is not back yet. Those keep their roles and webhooks.
+                maxLength: 64
+                nullable: true
+                type: string
               clusterId:
                 description: ID of the cluster, as recorded in its Raft log at bootstrap.
                 maxLength: 64
@@ -5792,8 +5814,8 @@ spec:
                   Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
                   `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
                   or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
-                  let only people approve), `ReviewOff` (the owner publishes alone), `OrphanedPaths` (paths still grant roles although
-                  their `ConfigNamespace` was deleted) and `Spread` (no host or zone holds a quorum).
+                  let only people approve), `ReviewOff` (the owner publishes alone), `OrphanedPaths` (paths keep the roles of a
+                  `ConfigNamespace` that is missing since a restore, or since before cluster version 10) and `Spread` (no host or zone holds a quorum).
                 items:
                   properties:
                     lastTransitionTime:
@@ -6174,7 +6196,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: confmanlogins.confman.io
 spec:
   group: confman.io
@@ -6302,7 +6326,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: publishrequests.confman.io
 spec:
   group: confman.io
@@ -8373,7 +8399,7 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
-  # Warns whoever deletes a ConfigNamespace of what stays: its roles, and a change that is being rolled out.
+  # Warns whoever deletes a ConfigNamespace while a change is being rolled out.
   - name: deletion-warnings.confman.io
     admissionReviewVersions: [v1]
     clientConfig:

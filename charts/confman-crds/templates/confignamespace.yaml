@@ -3,7 +3,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: confignamespaces.confman.io
 spec:
   group: confman.io
@@ -80,8 +82,8 @@ spec:
               deletionPolicy:
                 description: |-
                   What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
-                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
-                  namespace that stays keeps its roles. Default: `Retain`.
+                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and the
+                  object's roles and webhooks end in either case. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -128,9 +130,8 @@ spec:
                 properties:
                   allCopies:
                     description: |-
-                      Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
-                      requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-                      Default: false, which applies the limits only when a key is published.
+                      Whether the limits also apply every hour, and to deleted keys, deleted namespaces and closed requests. The nodes
+                      set it whenever the limits are set or edited, so send it only to extend older retention, which needs approval.
                     type: boolean
                   days:
                     description: Minimum number of days to retain a version.
@@ -402,8 +403,17 @@ spec:
                     maxItems: 256
                     type: array
                     x-kubernetes-list-type: set
+                  secretReader:
+                    description: Subjects that can read published values, including secrets. No other role includes this one.
+                    items:
+                      maxLength: 320
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
+                    x-kubernetes-list-type: set
                   viewer:
-                    description: Subjects that can read published values.
+                    description: Subjects that can read published values. The machines among them also get secrets.
                     items:
                       maxLength: 320
                       minLength: 1
@@ -898,8 +908,8 @@ spec:
                   protectInherited:
                     description: |-
                       Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-                      binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
-                      is true in a new cluster.
+                      binds its descendants, and turning it off needs approval. Default: inherited, else true, except below the
+                      accepted deploys of a cluster from before 0.3.
                     nullable: true
                     type: boolean
                   publish:
@@ -1096,8 +1106,8 @@ spec:
               deletionPolicy:
                 description: |-
                   What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the config
-                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and a config
-                  namespace that stays keeps its roles. Default: `Retain`.
+                  namespace if it is empty and deleting it needs no approval. Published values are never deleted, and the
+                  object's roles and webhooks end in either case. Default: `Retain`.
                 enum:
                 - Retain
                 - Delete

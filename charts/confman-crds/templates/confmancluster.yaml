@@ -3,7 +3,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: confmanclusters.confman.io
 spec:
   group: confman.io
@@ -155,9 +157,8 @@ spec:
                     properties:
                       allCopies:
                         description: |-
-                          Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
-                          requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
-                          Default: false, which applies the limits only when a key is published.
+                          Whether the limits also apply every hour, and to deleted keys, deleted namespaces and closed requests. The nodes
+                          set it whenever the limits are set or edited, so send it only to extend older retention, which needs approval.
                         type: boolean
                       days:
                         description: Minimum number of days to retain a version.
@@ -276,8 +277,8 @@ spec:
                       protectInherited:
                         description: |-
                           Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
-                          binds its descendants, and turning it off needs approval. Default: inherited, else the cluster's default, which
-                          is true in a new cluster.
+                          binds its descendants, and turning it off needs approval. Default: inherited, else true, except below the
+                          accepted deploys of a cluster from before 0.3.
                         nullable: true
                         type: boolean
                       publish:
@@ -462,7 +463,9 @@ spec:
                     maxItems: 64
                     type: array
                   clientCaPem:
-                    description: PEM CA certificates that verify people's client certificates (mutual TLS), in the realm `mtls`.
+                    description: |-
+                      PEM CA certificates that verify client certificates (mutual TLS), in the realm `mtls`. Their holders are machines
+                      unless `humans.include` or an alias names them.
                     maxLength: 65536
                     minLength: 1
                     nullable: true
@@ -566,7 +569,7 @@ spec:
                   humans:
                     description: |-
                       Which users count as people; only people can approve. Default: every user except the machine and shared admin
-                      accounts that `preset` knows.
+                      accounts that `preset` knows, and client certificates.
                     nullable: true
                     properties:
                       exclude:
@@ -582,7 +585,7 @@ spec:
                         description: |-
                           Users that count as people: up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*`
                           matches any text. A user name that is a bare ID counts only through a group, or through a pattern more specific
-                          than `user:*` and `user:REALM/*`. Default: `user:*`.
+                          than `user:*` and `user:REALM/*`. So does a client certificate, for which `user:mtls/*` is enough. Default: `user:*`.
                         items:
                           maxLength: 256
                           minLength: 1
@@ -711,7 +714,7 @@ spec:
                   preset:
                     description: |-
                       The platform that authenticates Kubernetes users, which decides the names that count as people; see
-                      `docs/security/platforms.md`. A cluster that reports `LegacyRules` keeps them until this is set. Default: `Generic`.
+                      `docs/security/platforms.md`. Default: `Generic`.
                     enum:
                     - Generic
                     - EKS
@@ -2103,6 +2106,13 @@ spec:
                 - clusterId
                 - time
                 type: object
+              claimsCheckedFor:
+                description: |-
+                  For a restored or adopted cluster: this object's UID, once the operator has set aside the paths whose
+                  `ConfigNamespace` is not back yet. Those keep their roles and webhooks.
+                maxLength: 64
+                nullable: true
+                type: string
               clusterId:
                 description: ID of the cluster, as recorded in its Raft log at bootstrap.
                 maxLength: 64
@@ -2118,8 +2128,8 @@ spec:
                   Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
                   `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
                   or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (the identity rules
-                  let only people approve), `ReviewOff` (the owner publishes alone), `OrphanedPaths` (paths still grant roles although
-                  their `ConfigNamespace` was deleted) and `Spread` (no host or zone holds a quorum).
+                  let only people approve), `ReviewOff` (the owner publishes alone), `OrphanedPaths` (paths keep the roles of a
+                  `ConfigNamespace` that is missing since a restore, or since before cluster version 10) and `Spread` (no host or zone holds a quorum).
                 items:
                   properties:
                     lastTransitionTime:

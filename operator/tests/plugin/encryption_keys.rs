@@ -48,7 +48,7 @@ async fn key_is_rotated_and_retired_without_losing_values() {
     eventually("ada reads secrets", async || {
         confirm("approve namespace/payments --context bob");
         let (screen, code) = run("get payments/token --show-secrets");
-        ensure(code == 0, screen)
+        ensure(code == Some(0), screen)
     })
     .await;
     assert_shows(&keys("reencrypt /teams/payments"), 0, &["old yes 1"]);

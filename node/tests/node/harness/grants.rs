@@ -25,6 +25,6 @@ pub(crate) async fn grant([admin, approver]: [&ApiClient; 2], path: &str, role: 
         .get(&format!("{request}?consistency=linearizable"))
         .await
         .json();
-    let approved = approver.decide(&request, "approve").await;
-    assert_eq!(approved.json()["state"], "Published", "{}", approved.text);
+    let decided = approver.decide(&request, "approve").await;
+    assert_eq!(decided.json()["state"], "Published", "{}", decided.text);
 }

@@ -1,1 +1,0 @@
-import{It as e,Ji as t,mr as n,zr as r}from"./index-C2-sFTci.js";var i=t();function a({failure:t}){if(!t)return null;let a=t.rollout?`Failed in ${t.rollout}`:`Failed`;return t.requestId?i.jsx(r,{className:`label`,"data-tone":`danger`,href:n.request(t.requestId),children:a}):i.jsx(e,{tone:`danger`,children:a})}export{a as t};
