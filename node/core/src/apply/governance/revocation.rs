@@ -15,10 +15,10 @@ use crate::access::Role;
 use crate::apply::context::{ApplyResult, Context};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
-use crate::cluster::RecoveryCause;
+use crate::cluster::{ClusterRecord, RecoveryCause};
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
-use crate::namespace::{Claim, ConfigNamespace, RoleAssignments};
+use crate::namespace::{Claim, ConfigNamespace, RoleAssignments, grants_secrets};
 use crate::outcome::Rejection;
 use crate::ownership::are_two_people;
 use crate::principal::Principal;
@@ -71,6 +71,7 @@ pub(crate) fn revoke_undeclared_roles<V: StateView>(
         }
     }
 
+    let cluster = context.cluster()?;
     let recovered_roles = &root.settings.governance.roles;
     let mut declared_roles = recovered_roles.clone();
     if let Some((_, roles)) = by_path.remove(&root.path) {
@@ -78,21 +79,21 @@ pub(crate) fn revoke_undeclared_roles<V: StateView>(
     } else if root.claim.is_none() {
         declared_roles.insert(Role::Admin, declared.root_admins.clone());
     }
-    let mut root_roles = limit_roles(recovered_roles, &declared_roles);
+    let mut root_roles = limit_roles(cluster, recovered_roles, &declared_roles);
     let admins = choose_root_admins(
         recovered_roles,
         &declared_roles,
         &declared.root_admins,
         command.cause,
-        &context.cluster()?.identity,
+        &cluster.identity,
     );
     root_roles.insert(Role::Admin, admins);
 
     for (namespace, declared_roles) in by_path.values() {
-        let roles = limit_roles(&namespace.settings.governance.roles, declared_roles);
-        write_roles(context, journal, namespace, roles);
+        let roles = limit_roles(cluster, &namespace.settings.governance.roles, declared_roles);
+        write_roles(context, cluster, journal, namespace, roles);
     }
-    Ok(write_roles(context, journal, &root, root_roles))
+    Ok(write_roles(context, cluster, journal, &root, root_roles))
 }
 
 fn manages(object: &DeclaredRoles, namespace: &ConfigNamespace) -> bool {
@@ -102,9 +103,10 @@ fn manages(object: &DeclaredRoles, namespace: &ConfigNamespace) -> bool {
 }
 
 /// Gives each subject the weaker of its recovered and its declared role, so that a demoted reader still reads. Only
-/// a subject that is a `secretReader` in both stays one.
-fn limit_roles(recovered: &RoleAssignments, declared: &RoleAssignments) -> RoleAssignments {
+/// a subject that is a `secretReader` in both stays one, and only one that reads secrets in both gets a role that does.
+fn limit_roles(cluster: &ClusterRecord, recovered: &RoleAssignments, declared: &RoleAssignments) -> RoleAssignments {
     let limits = strongest_role_by_subject(declared);
+    let secret_readers = [recovered, declared].map(|roles| secret_grants(cluster, roles));
     let mut limited = RoleAssignments::new();
     for (role, subjects) in recovered {
         for subject in subjects {
@@ -114,11 +116,26 @@ fn limit_roles(recovered: &RoleAssignments, declared: &RoleAssignments) -> RoleA
                 if weaker == Role::SecretReader && !(is_secret_reader(recovered) && is_secret_reader(declared)) {
                     weaker = Role::Viewer;
                 }
-                limited.entry(weaker).or_default().insert(subject.clone());
+                let keeps_secrets = secret_readers.iter().all(|grants| {
+                    grants.contains(&(Role::Viewer, subject)) || grants.contains(&(Role::SecretReader, subject))
+                });
+                if keeps_secrets || !grants_secrets(cluster, weaker, subject) {
+                    limited.entry(weaker).or_default().insert(subject.clone());
+                }
             }
         }
     }
     limited
+}
+
+/// The grants among `roles` that can let someone read secrets.
+fn secret_grants<'a>(cluster: &ClusterRecord, roles: &'a RoleAssignments) -> BTreeSet<(Role, &'a Principal)> {
+    let grants = roles
+        .iter()
+        .flat_map(|(role, subjects)| subjects.iter().map(move |subject| (*role, subject)));
+    grants
+        .filter(|(role, subject)| grants_secrets(cluster, *role, subject))
+        .collect()
 }
 
 /// Keeps the root admins who are still declared. If they are too few to approve their successors, a restore takes the
@@ -153,6 +170,7 @@ fn choose_root_admins(
 /// Leaves `updated_at` alone, so that the stamp of an object that was created during the recovery is not stale.
 fn write_roles<V: StateView>(
     context: &Context<'_, V>,
+    cluster: &ClusterRecord,
     journal: &mut Journal,
     recovered: &ConfigNamespace,
     roles: RoleAssignments,
@@ -160,7 +178,7 @@ fn write_roles<V: StateView>(
     let mut namespace = recovered.clone();
     let before = &recovered.settings.governance.roles;
     if strongest_role_by_subject(&roles) == strongest_role_by_subject(before)
-        && roles.get(&Role::SecretReader) == before.get(&Role::SecretReader)
+        && secret_grants(cluster, &roles) == secret_grants(cluster, before)
     {
         return namespace;
     }
