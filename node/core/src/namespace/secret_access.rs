@@ -8,7 +8,7 @@ use super::{ConfigNamespace, RoleAssignments};
 use crate::access::{Action, Role};
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
-use crate::identity::{ANONYMOUS_REALM, Identity};
+use crate::identity::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity};
 use crate::principal::{Actor, Principal, PrincipalKind};
 
 /// Returns whether a caller gets the secrets in the view of the first namespace of `lineage`: with `secretReader`, or as
@@ -51,8 +51,11 @@ pub(crate) fn grants_secrets(cluster: &ClusterRecord, role: Role, subject: &Prin
     opens_secrets && cluster.has(Feature::SecretReaders)
 }
 
+/// A certificate with a SPIFFE ID is a machine whatever the rules say of its name.
 fn may_be_machine(identity: &Identity, subject: &Principal) -> bool {
-    subject.kind == PrincipalKind::Group || identity.is_machine(subject, &BTreeSet::new())
+    subject.kind == PrincipalKind::Group
+        || subject.realm == CERTIFICATE_REALM
+        || identity.is_machine(subject, &BTreeSet::new())
 }
 
 /// Returns whether granting `role` to `subject` opens secrets that it cannot read in the first namespace of `lineage`.
