@@ -60,7 +60,7 @@ impl Application {
         let is_person = || {
             let (login, cluster) = (&caller.login, app.reader.state().cluster());
             credential.is_some_and(|it| it.login_token().is_some())
-                || cluster.is_some_and(|it| it.identity.reads_as_person(&login.principal, &login.groups))
+                || cluster.is_some_and(|it| it.identity.check_person(&login.principal, &login.groups).is_ok())
         };
         if wants_live(ctx) || (ctx.route.protocol() == Protocol::Http && is_person()) {
             return None;

@@ -102,7 +102,6 @@ mod tests {
             let groups = [staff.clone()].into();
             assert_eq!(identity.check_person(&login, &groups).is_ok(), is_person, "{pattern}");
             assert_eq!(identity.may_have_people(&staff), is_person, "{pattern}");
-            assert!(identity.reads_as_person(&login, &groups), "{pattern}");
             assert!(identity.at_version(9).is_human(&login), "{pattern}");
         }
     }

@@ -161,25 +161,12 @@ impl Identity {
         if groups.iter().any(is_spiffe_subject) {
             return Err(NonPersonReason::Machine);
         }
-        self.check_login(login, groups, self.has_strict_rules() && !self.is_kept(login, groups))
-    }
-
-    /// Returns whether `login` gets the live values during a rollout. The strict rules change nothing that is served.
-    pub fn reads_as_person(&self, login: &Principal, groups: &BTreeSet<Principal>) -> bool {
-        !groups.iter().any(is_spiffe_subject) && self.check_login(login, groups, false).is_ok()
-    }
-
-    fn check_login(
-        &self,
-        login: &Principal,
-        groups: &BTreeSet<Principal>,
-        is_strict: bool,
-    ) -> Result<(), NonPersonReason> {
         if self.is_owner(login) {
             return Ok(());
         }
 
         let person = self.person_of(login);
+        let is_strict = self.has_strict_rules() && !self.is_kept(login, groups);
         let preset = self.preset.or(is_strict.then_some(Preset::Generic));
         if let Some(session) = preset.and_then(|_| assumed_role(login)) {
             if !self.trusts_role(&session) {
