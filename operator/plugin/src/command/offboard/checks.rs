@@ -46,6 +46,36 @@ pub(super) fn require_settled(team: &Team, state: &State) -> Result<(), Failure>
     )))
 }
 
+/// Fails if the `ConfigNamespace` grants a role to any of the HTTP `readers`, which its deletion would cut off. Removing
+/// the role is the way out, since the nodes list a reader for a day after its last read.
+pub(super) fn require_no_readers(team: &Team, state: &State, readers: &BTreeSet<String>) -> Result<(), Failure> {
+    let roles = state.config_namespace.iter().flat_map(|object| &object.spec.roles);
+    let lists = roles.flat_map(|it| [&it.viewer, &it.secret_reader, &it.editor, &it.publisher, &it.admin]);
+    let is_in_use = |subject: &&String| readers.iter().any(|reader| includes(subject, reader));
+    let in_use: BTreeSet<&String> = lists.flatten().filter(is_in_use).collect();
+    if in_use.is_empty() {
+        return Ok(());
+    }
+    Err(FailureKind::Rejected.with_message(format!(
+        "{} cannot be offboarded yet:\n{} read over HTTP in the last 24 hours, and would lose access. Move those \
+         applications to ConfigMaps, then remove these subjects from spec.roles:\n  kubectl -n {} edit confignamespace {}",
+        team.path,
+        comma_separated(&in_use),
+        team.namespace,
+        team.name
+    )))
+}
+
+/// Whether `subject` is `reader`, or one of Kubernetes' groups of that `ServiceAccount`. Other groups' members are unknown.
+fn includes(subject: &str, reader: &str) -> bool {
+    let account = reader.strip_prefix("serviceaccount:").and_then(|it| it.split_once('/'));
+    let group = subject.strip_prefix("group:system:serviceaccounts");
+    match account.zip(group) {
+        Some(((namespace, _), rest)) => rest.is_empty() || rest.strip_prefix(':') == Some(namespace),
+        None => subject == reader,
+    }
+}
+
 /// Returns a message for each obstacle, with what to do about it.
 fn obstacles(team: &Team, state: &State) -> Vec<String> {
     let (path, rollout) = (&team.path, state.stored.rollout.as_ref());
@@ -220,7 +250,7 @@ fn find_outdated_file<'m>(state: &State, map: &'m ConfigMap) -> Option<&'m Strin
     None
 }
 
-/// Returns the warnings. `readers` are the subjects that have read the path over HTTP in the last 24 hours.
+/// Returns the warnings. `readers` are the subjects that have read at or below the path over HTTP in the last 24 hours.
 pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -> Vec<String> {
     let mut found = Vec::new();
     if !state.config_maps.is_empty() {

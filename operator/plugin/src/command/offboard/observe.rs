@@ -291,9 +291,10 @@ async fn read_from_nodes(nodes: &NodeConnection, path: &NamespacePath) -> Result
     })
 }
 
-/// Returns who has recently read over HTTP. It serves only a warning, so a failure counts as nobody.
+/// Returns who has recently read at or below the path over HTTP. A failure, as for a path that the nodes lack, counts as
+/// nobody.
 pub(super) async fn http_readers(nodes: &NodeConnection, team: &Team) -> BTreeSet<String> {
-    let Ok(readers) = nodes.client.readers(&team.path, ReaderScope::Namespace).await else {
+    let Ok(readers) = nodes.client.readers(&team.path, ReaderScope::Descendants).await else {
         return BTreeSet::new();
     };
     let mut principals: BTreeSet<String> = readers.items.into_iter().map(|reader| reader.principal).collect();

@@ -89,6 +89,24 @@ fn refusal_lists_all_obstacles() {
 }
 
 #[test]
+fn role_that_an_http_reader_uses_must_be_removed_first() {
+    let (team, mut state) = shop();
+    let readers = BTreeSet::from(["serviceaccount:apps/web".to_owned()]);
+    for (subject, is_refused) in [
+        ("serviceaccount:apps/web", true),
+        ("group:system:serviceaccounts:apps", true),
+        ("group:system:serviceaccounts", true),
+        ("serviceaccount:apps/idle", false),
+        ("group:system:serviceaccounts:other", false),
+    ] {
+        let spec = json!({"path": "/shop", "roles": {"viewer": [subject]}});
+        state.config_namespace = Some(config_namespace(spec));
+        let result = checks::require_no_readers(&team, &state, &readers);
+        assert_eq!(result.is_err(), is_refused, "{subject}");
+    }
+}
+
+#[test]
 fn only_unused_canary_copies_are_deleted() {
     let (team, mut state) = shop();
     for name in ["shop-canary-live", "env-canary-0123456789ab", "env-canary-456789abcdef"] {
