@@ -183,7 +183,7 @@ func (k Kubernetes) Await(t *testing.T, kind, name string, is func(Object) error
 	return object
 }
 
-// AwaitPruned waits until a tool has taken the request and its namespace away; services read on.
+// AwaitPruned waits until a tool has taken the request and its namespace away. The value stays.
 func (k Kubernetes) AwaitPruned(t *testing.T, team, request string) {
 	t.Helper()
 	Eventually(t, "prune what is of "+team, func() error {

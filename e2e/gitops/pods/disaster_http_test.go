@@ -40,6 +40,21 @@ func TestDisasterHTTPReaders(t *testing.T) {
 	h.runCase("no-backup", startOverWithoutBackup)
 }
 
+func TestDisasterRestoreWithoutObjects(t *testing.T) {
+	h := newStore(t, 1).addHTTPTeam()
+	h.store.backUp()
+	restoring := h.store.restoringSpec()
+	h.store.destroy()
+	h.kubectl("delete", "confignamespace", h.name)
+
+	h.step("The restored cluster keeps the roles of a ConfigNamespace that is not back yet.")
+	h.store.create("demo", restoring)
+	// A path whose roles are ending, or have ended, is no orphan.
+	h.await("the path is an orphan", h.store.object(), func(cluster live.Object) error {
+		return contains(textAt(cluster.Condition("OrphanedPaths"), "message"), "/"+h.name)
+	})
+}
+
 // runCase publishes a value that the backup lacks, and checks that the revoked reader gets nothing during `scenario`.
 func (h httpTeam) runCase(name string, scenario func(httpTeam)) {
 	h.Run(name, func(t *testing.T) {

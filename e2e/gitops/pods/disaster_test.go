@@ -160,6 +160,16 @@ func TestDisasterDeletedNamespace(t *testing.T) {
 	a.createAs(account, custom)
 
 	a.followPrintedAnnotation(a.configNamespace(), "confman.io/governance-stamp")
+	// After a minute without their object, the roles have ended.
+	resubmitted := a.awaitUnharmed("the nodes accept the stamp", a.configNamespace(), func(object live.Object) error {
+		if textAt(object, "status", "governance", "digest") != "" {
+			return nil
+		}
+		return live.Ready(object)
+	})
+	if live.Ready(resubmitted) != nil {
+		a.approveAsSecondAdmin(a.configNamespace(), "status", "governance", "digest")
+	}
 	a.awaitUnharmed("the namespace is declared", a.configNamespace(), live.Ready)
 	a.as(editor, a.runbook("resubmit")...)
 	a.awaitUnharmed("the ConfigSet is ready", a.configSet(), live.Ready)
