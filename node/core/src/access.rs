@@ -12,7 +12,7 @@ use strum::VariantArray;
 pub enum Role {
     /// Reads published values. A machine with this very role also reads secrets.
     Viewer,
-    /// Viewer rights, plus reading secrets, which no stronger role includes. See `namespace::may_read_secrets`.
+    /// Viewer rights, plus reading secrets, which no stronger role includes. See `secret_access::may_read_secrets`.
     SecretReader,
     /// Viewer rights, plus editing drafts and submitting requests.
     Editor,

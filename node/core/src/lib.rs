@@ -60,6 +60,7 @@ pub mod schema;
 pub mod schema_access;
 pub mod schema_changes;
 pub mod schema_text;
+pub mod secret_access;
 pub mod setting_name;
 pub mod settings_diff;
 pub mod snapshot;

@@ -8,7 +8,6 @@ mod json;
 mod ledger;
 mod lineage;
 pub(crate) mod rollout_record;
-mod secret_access;
 mod workflow;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,8 +40,6 @@ pub use self::lineage::{
     approver_rules, effective_channels, effective_workflow, grants_new_right, inheritance_chain, is_authorized,
     iter_lineage, schema_lineage, strongest_role,
 };
-pub use self::secret_access::{grants_new_secret_access, is_granted, may_read_secrets};
-pub(crate) use self::secret_access::{grants_secrets, is_new_secret_access};
 pub use self::workflow::{Channel, Channels, OmittedFields, PublishMode, RollbackMode, WarningMode, Workflow};
 pub(crate) use ledger::RejectedValue;
 pub use ledger::UsedPullRequests;

@@ -46,7 +46,7 @@ pub(crate) fn may_read_secrets(
 ) -> bool {
     let lineage = iter_ancestry(namespaces, path);
     caller.scope.covers(path)
-        && confman_core::namespace::may_read_secrets(cluster, lineage, &caller.login, &caller.person)
+        && confman_core::secret_access::may_read_secrets(cluster, lineage, &caller.login, &caller.person)
 }
 
 /// Returns `true` if the caller may read `request`: with a role in its namespace, or because it asks for their

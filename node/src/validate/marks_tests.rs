@@ -1,5 +1,7 @@
 //! Compares the cached marks of secrets with what the compiled schemas say, on random trees in a real store.
 
+use confman_core::cluster::NEWEST_VERSION;
+use confman_core::cluster_version::MIN_SERVING_VERSION;
 use confman_core::effect::inheriting_descendants;
 use confman_core::namespace::{Governance, schema_lineage};
 use confman_core::principal::Actor;
@@ -148,7 +150,7 @@ fn marks_agree_with_the_compiled_schemas_after_any_change() {
     let (flips, kept) = (std::cell::Cell::new(0), std::cell::Cell::new(0));
 
     let history = (
-        4..=9_u16,
+        MIN_SERVING_VERSION..=NEWEST_VERSION,
         prop::collection::vec((step(), prop::bool::weighted(0.7)), 30),
     );
     let result = runner.run(&history, |(version, steps)| {

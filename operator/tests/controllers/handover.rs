@@ -21,15 +21,25 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde_json::{Value, json};
 
 use crate::rbac::{self, ROLLOUT_ROLE};
-use crate::rollouts::{apply_opted_in_deployment, stage};
+use crate::rollouts::apply_opted_in_deployment;
 use crate::world::{CLUSTER, World, merge};
 
 const KEY: &str = "api-version";
 /// The names of both the workloads and their `ConfigMap`s.
-const STAGES: [&str; 2] = ["shop-canary", "shop-main"];
+const STAGES: [&str; 2] = ["shop-main-canary", "shop-main"];
 
 fn path() -> NamespacePath {
     NamespacePath::parse("/teams/payments").expect("a path")
+}
+
+/// The name of the stage that has this `ConfigMap`.
+fn stage_name(config_map: &str) -> &str {
+    config_map.rsplit('-').next().expect("a name")
+}
+
+fn rollout() -> Value {
+    let stage = |name| json!({"name": stage_name(name), "workloads": [{"kind": "Deployment", "name": name}]});
+    json!({"stages": STAGES.map(stage)})
 }
 
 fn digest(value: &str) -> String {
@@ -53,10 +63,9 @@ async fn claim(settings: Value, existing: Option<&str>) -> World {
         }
     }
 
-    let rollout = json!({"stages": [stage("canary"), stage("main")]});
     let mut spec = json!({"clusterRef": {"name": CLUSTER}, "path": path(), "workflow": {"minApprovers": 1},
         "roles": {"viewer": ["key:reader"], "editor": ["user:ada"], "publisher": ["user:bob", "user:cleo"]},
-        "projections": [{"configMapName": STAGES[1], "format": "keys", "rollout": rollout}]});
+        "projections": [{"configMapName": STAGES[1], "format": "keys", "rollout": rollout()}]});
     merge(&mut spec, settings);
     let typed = serde_json::from_value(spec.clone()).expect("a spec");
     let settings = confman_translate::namespace_settings(&typed).expect("it is valid");
@@ -88,7 +97,7 @@ async fn upgrade(canary: Option<&str>) -> World {
     assert_contains(&blocked.await, "have not passed the stages of ConfigMap shop-main");
     let good = publish(&world, "good", "v1").await;
     let stage = |name: &str, value: &str| {
-        json!({"name": name, "configMapName": name, "digest": digest(value), "revision": good,
+        json!({"name": stage_name(name), "configMapName": name, "digest": digest(value), "revision": good,
             "deliveredRevision": good, "workloads": []})
     };
     let outcome = json!({"revision": good, "reason": "Delivered", "message": "seen before the upgrade",
@@ -222,13 +231,12 @@ async fn failed_change_that_the_nodes_know_nothing_of_reaches_no_further_stage()
         apply_opted_in_deployment(&world, name).await;
         create_config_map(&world, name, "v1").await;
     }
-    let rollout = json!({"stages": [stage("canary"), stage("main")]});
-    let projections = json!([{"configMapName": STAGES[1], "format": "keys", "rollout": rollout}]);
+    let projections = json!([{"configMapName": STAGES[1], "format": "keys", "rollout": rollout()}]);
     let objects = world.api::<ConfigNamespace>();
-    let spec = json!({"spec": {"projections": projections}});
-    objects.merge("payments", &spec).await.expect("it is written");
+    let spec = json!({"projections": projections});
+    world.change_namespace("payments", "platform", spec).await;
     let stages_at_good = STAGES.map(|name| {
-        json!({"name": name, "configMapName": name, "digest": digest("v1"), "revision": good,
+        json!({"name": stage_name(name), "configMapName": name, "digest": digest("v1"), "revision": good,
             "deliveredRevision": good, "workloads": []})
     });
     let mut record = json!({"configMapName": STAGES[1], "digest": digest("v2"), "revision": bad, "firstRevision": 1,

@@ -3,7 +3,6 @@
 use super::StoredText;
 use super::marks::{REVIEW_IS_OFF, REVIEW_IS_ON};
 use crate::ids::{ClusterId, Period, StandbyName, Timestamp};
-use crate::namespace::Claim;
 use crate::principal::Principal;
 
 const RECOVERED: &str = "cluster-recovered";
@@ -28,8 +27,8 @@ sentences! {
     roles_follow_manifest() = "{RECOVERED}: the roles follow the manifest";
     logins_follow_manifest() = "{RECOVERED}: the logins follow the manifest";
 
-    grants_kept(object: &Claim) = "the roles and webhooks of the missing ConfigNamespace {object} stay";
-    grants_ended(object: &Claim) = "the roles and webhooks of the deleted ConfigNamespace {object} have ended";
+    grants_kept(object: &str) = "the roles and webhooks of the missing ConfigNamespace {object} stay";
+    grants_ended(object: &str) = "the roles and webhooks of the deleted ConfigNamespace {object} have ended";
 
     admin_recovery(delay: Period, changes: &StoredText, reason: &StoredText) =
         "recovery of root admins, which applies in {delay} unless a root admin rejects it: {changes}. Reason: {reason}";

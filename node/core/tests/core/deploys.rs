@@ -347,7 +347,9 @@ fn failed_change_does_not_decide_whether_a_deploy_overrides_a_kill_switch() {
             .world
             .apply_seconded(put_namespace_command("root", "/p/app", settings));
         accepted.expect("deploys are accepted");
-        runner.play("bob writes /p/app/web¦new value=2; bob deletes /p/app/web¦old; operator starts /p/app; operator halts /p/app; \
+        runner.play(
+            "bob writes /p/app/web¦new value=2; bob deletes /p/app/web¦old; \
+             operator starts /p/app; operator halts /p/app; \
              ada asks /p/web¦new value=0 standby=new-off called=n; bob approves n http; bob activates n; \
              ada asks /p/web¦old value=0 standby=old-off called=o; bob approves o http; bob activates o",
         );

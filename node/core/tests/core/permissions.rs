@@ -5,11 +5,12 @@ use confman_core::api_key::{ApiKeyRecord, KeyScope};
 use confman_core::cluster::ClusterRecord;
 use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
-use confman_core::namespace::{ConfigNamespace, Governance, is_authorized, may_read_secrets};
+use confman_core::namespace::{ConfigNamespace, Governance, is_authorized};
 use confman_core::outcome::Rejection;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, IssueApiKey, Precondition, PutDraft, PutSchema};
 use confman_core::publish_request::Decision;
+use confman_core::secret_access::may_read_secrets;
 use confman_core::state::Change;
 use confman_testing::builders::{
     UNREVIEWED, caller, governance, key, path, put_entry_command, put_namespace_command, result_label, seconds,

@@ -6,8 +6,8 @@ use confman_api::problem::Problem;
 use confman_api::whoami::{CredentialKind, RoleView, WhoamiView};
 use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::is_granted;
 use confman_core::principal::PrincipalKind;
+use confman_core::secret_access::is_granted;
 use http::Response;
 
 use crate::auth::access::{Namespaces, iter_ancestry, strongest_role};

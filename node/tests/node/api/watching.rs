@@ -267,8 +267,8 @@ async fn stream_closes_when_access_is_revoked() {
     redeclare(&cluster, "web", "/apps/web", &[]).await;
     let (mut own, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
     let (mut below, _) = WatchRequest::new(&cluster, "/apps/web").open(&cluster).await;
-    redeclare(&cluster, APPS, "/apps", &[(Role::Viewer, "key:reader")]).await;
-    // Downgrading to the viewer role keeps the streams open.
+    redeclare(&cluster, APPS, "/apps", &[(Role::Editor, "key:reader")]).await;
+    // Downgrading to a weaker role keeps the streams open.
     try_write(&cluster, 0, "colour", "x").await.assert_status(403);
     redeclare(&cluster, APPS, "/apps", &[]).await;
     for stream in [&mut own, &mut below] {

@@ -290,18 +290,14 @@ fn new_key_with_other_separators_warns() {
 }
 
 #[test]
-fn unportable_text_is_denied_from_version_six_unless_urgent() {
-    for (version, is_urgent, is_denied) in [(5, false, false), (6, false, true), (6, true, false)] {
+fn unportable_text_is_denied_unless_urgent() {
+    for (is_urgent, is_denied) in [(false, true), (true, false)] {
         let mut cluster = start("ada");
         let strict = Workflow {
             warnings: Some(WarningMode::Deny),
             ..Workflow::REVIEWED
         };
         declare(&mut cluster, "a", with_workflow(strict));
-        let Ok(stored) = cluster.state.cluster();
-        let mut record = Arc::unwrap_or_clone(stored.expect("a cluster"));
-        record.version = version;
-        cluster.state.commit(vec![Change::PutCluster(record)]);
         let mut change = spec("a", "app.yml", "a: 1\n\t\nb: 2\n");
         change.options.urgent = is_urgent;
         match cluster.submit("confman", change) {

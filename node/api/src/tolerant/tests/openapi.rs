@@ -265,9 +265,8 @@ fn string(schema: &Value, owner: &str, member: &str) -> Value {
         "revisedBy" => "pr-1",
         "approver" | "authorsNeedingReview" | "clusterOwner" => "user:bob",
         "actor" | "admin" | "approvalsCounted" | "approvers" | "author" | "by" | "contributors" | "editor"
-        | "eligibleApprovers" | "groups" | "login" | "principal" | "publisher" | "readers" | "subjects" | "viewer" => {
-            "user:ada"
-        }
+        | "eligibleApprovers" | "groups" | "login" | "principal" | "publisher" | "readers" | "secretReader"
+        | "subjects" | "viewer" => "user:ada",
         _ if member.ends_with("By") => "user:ada",
         _ => "a",
     };

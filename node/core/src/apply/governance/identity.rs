@@ -80,7 +80,7 @@ mod tests {
         ] {
             let before = ClusterGovernance {
                 root_admins: [Principal::user(admin)].into(),
-                identity: Identity::default(),
+                identity: Identity::default().at_version(9),
                 delegations: std::iter::empty().collect(),
             };
             assert_eq!(is_sole_admin_adoption(&before, &eks), expected, "{admin}");

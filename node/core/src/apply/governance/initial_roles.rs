@@ -8,10 +8,10 @@ use crate::apply::unsettled::{may_have_values, search};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, is_protected};
 use crate::namespace::{
-    ConfigNamespace, RoleAssignments, grants_new_right, grants_new_secret_access, inheritance_chain, is_new_right,
-    is_new_secret_access, iter_lineage,
+    ConfigNamespace, RoleAssignments, grants_new_right, inheritance_chain, is_new_right, iter_lineage,
 };
 use crate::principal::Principal;
+use crate::secret_access::{grants_new_secret_access, is_new_secret_access};
 use crate::state::StateView;
 use crate::stored_text::{self, StoredText};
 

@@ -18,11 +18,12 @@ use crate::audit::AuditAction;
 use crate::cluster::{ClusterRecord, RecoveryCause};
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
-use crate::namespace::{Claim, ConfigNamespace, RoleAssignments, grants_secrets};
+use crate::namespace::{Claim, ConfigNamespace, RoleAssignments};
 use crate::outcome::Rejection;
 use crate::ownership::are_two_people;
 use crate::principal::Principal;
 use crate::proposal::{DeclaredAccess, DeclaredRoles, RecoverCluster};
+use crate::secret_access::grants_secrets;
 use crate::state::StateView;
 use crate::stored_text;
 

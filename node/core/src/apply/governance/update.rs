@@ -18,10 +18,11 @@ use crate::audit::AuditAction;
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::ids::RequestId;
-use crate::namespace::{ConfigNamespace, NamespaceSettings, RoleAssignments, SettingsField, grants_secrets};
+use crate::namespace::{ConfigNamespace, NamespaceSettings, RoleAssignments, SettingsField};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{GovernanceChange, PublishRequest};
+use crate::secret_access::grants_secrets;
 use crate::state::StateView;
 
 use super::base::weakens_other_rules;

@@ -57,8 +57,9 @@ pub(super) fn require_no_readers(team: &Team, state: &State, readers: &BTreeSet<
         return Ok(());
     }
     Err(FailureKind::Rejected.with_message(format!(
-        "{} cannot be offboarded yet:\n{} read over HTTP in the last 24 hours, and would lose access. Move those \
-         applications to ConfigMaps, then remove these subjects from spec.roles:\n  kubectl -n {} edit confignamespace {}",
+        "{} cannot be offboarded yet:\n{} read over HTTP in the last 24 hours, and would lose access. \
+         Move those applications to ConfigMaps, then remove these subjects from spec.roles:\n  \
+         kubectl -n {} edit confignamespace {}",
         team.path,
         comma_separated(&in_use),
         team.namespace,
@@ -276,8 +277,8 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
 
     if !readers.is_empty() {
         found.push(format!(
-            "{} read over HTTP in the last 24 hours. The roles that the ConfigNamespace grants end with it, so move these \
-             readers to the ConfigMaps first",
+            "{} read over HTTP in the last 24 hours. The roles that the ConfigNamespace grants end with it, \
+             so move these readers to the ConfigMaps first",
             comma_separated(readers)
         ));
     }

@@ -99,8 +99,9 @@ pub(super) fn old_image_cause(observed: &Observed) -> Option<Cause> {
     let problem = format!("the nodes' image is release {release}, which lacks cluster version {MIN_SERVING_VERSION}");
     Some(Reason::ClusterVersionTooOld.with(if observed.is_bootstrapped() {
         format!(
-            "{problem}. Applications can still read, but no changes are delivered. Take a backup, then set spec.image to \
-             release {own}; reads stop while the pods restart together: docs/operations/upgrading.md"
+            "{problem}. Applications can still read, but no changes are delivered. Take a backup, \
+             then set spec.image to release {own}; reads stop while the pods restart together: \
+             docs/operations/upgrading.md"
         )
     } else {
         format!("{problem}. Set spec.image to release {own}")

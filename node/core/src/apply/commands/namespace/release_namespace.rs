@@ -117,9 +117,9 @@ fn settle_grants<V: StateView>(
         roles.retain(|role, _| current.path.is_root() && *role == Role::Admin);
         namespace.settings.webhooks.clear();
         namespace.revision = context.position.index;
-        stored_text::grants_ended(&command.claim)
+        stored_text::grants_ended(&command.claim.to_string())
     } else {
-        stored_text::grants_kept(&command.claim)
+        stored_text::grants_kept(&command.claim.to_string())
     };
 
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, &Principal::operator(), &current.path);

@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::lineage::{inheritance_chain, is_authorized, iter_lineage};
-use super::{ConfigNamespace, RoleAssignments};
 use crate::access::{Action, Role};
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
 use crate::identity::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity};
+use crate::namespace::{ConfigNamespace, RoleAssignments, inheritance_chain, is_authorized, iter_lineage};
 use crate::principal::{Actor, Principal, PrincipalKind};
 
 /// Returns whether a caller gets the secrets in the view of the first namespace of `lineage`: with `secretReader`, or as
