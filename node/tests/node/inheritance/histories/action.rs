@@ -57,7 +57,6 @@ pub(super) struct Submission {
     pub(super) basis: Basis,
 }
 
-/// The options that need cluster version 4.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Options {
     pub(super) is_urgent: bool,

@@ -11,7 +11,7 @@ use confman_core::state::Change;
 pub(super) use self::schemas::check_proposal;
 use self::schemas::{check_schemas, check_stored_secrets};
 use self::standing::StandingChange;
-use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Options, Person, Submission};
+use super::action::{Action, Basis, DEFAULT_ACTOR, EDITOR, Edit, MACHINE, Options, Person, Submission};
 use super::model::{EffectiveValue, KEYS, Key, PATHS, Path, Seconds, State, is_within};
 
 pub(super) type Counts = BTreeMap<String, u32>;
@@ -54,6 +54,23 @@ impl TrackedRequest {
 
     fn expires_at(&self) -> Option<Seconds> {
         Some(self.published.as_ref()?.at + self.options().expires_after?)
+    }
+
+    /// Whether this is a publisher's unapproved rollback of one key, without options, where that needs no review.
+    fn is_instant_rollback(&self, state: &State) -> bool {
+        let RequestContent::Values(submission, _) = &self.subject else {
+            return false;
+        };
+        let has_options = submission.undo_window.is_some()
+            || submission.publish_at.is_some()
+            || submission.options.is_urgent
+            || submission.options.expires_after.is_some();
+        matches!(submission.edits[..], [(_, Edit::ToVersion(_))])
+            && !has_options
+            && self.approvers.is_empty()
+            && ![EDITOR, MACHINE].contains(&self.requester)
+            && state.exists(self.namespace)
+            && state.policy(self.namespace).has_instant_rollback
     }
 
     fn passes_freezes(&self, step: &Step<'_>, view: Path) -> bool {
@@ -173,6 +190,9 @@ impl Oracle {
             }
             Action::Write(path, ..) => Authority::DirectWrite(path),
             Action::RollBack(path, ..) => Authority::InstantRollback(path),
+            Action::PublishDue(id) if self.requests[id].is_instant_rollback(step.before) => {
+                Authority::InstantRollback(self.requests[id].namespace)
+            }
             Action::Approve(id, _) | Action::Publish(id) | Action::PublishDue(id) => {
                 Authority::Request(&self.requests[id])
             }
