@@ -144,6 +144,15 @@ pub enum Feature {
     /// Retention that is set or edited removes every copy of a value. A new namespace needs approval for it only if there
     /// is history to remove.
     RetainedCopies,
+    /// A view is not served until the first values that it expects are published.
+    FirstValues,
+    /// An object and the keys below it merge, a contested name goes by precedence rather than age, and a change cannot
+    /// create a collision that does not merge.
+    MergedKeys,
+    /// A change cannot break a file that parses, or a format that is in use.
+    RefusedBreaks,
+    /// A schema that misspells a check cannot be bound.
+    SpeltChecks,
 }
 
 impl Feature {
@@ -206,7 +215,14 @@ impl Feature {
             | Self::InheritedNames
             | Self::JavaScriptPatterns => 9,
 
-            Self::SecretReaders | Self::EndedGrants | Self::OnlyPeopleApprove | Self::RetainedCopies => 10,
+            Self::SecretReaders
+            | Self::EndedGrants
+            | Self::OnlyPeopleApprove
+            | Self::RetainedCopies
+            | Self::FirstValues
+            | Self::MergedKeys
+            | Self::RefusedBreaks
+            | Self::SpeltChecks => 10,
         }
     }
 
