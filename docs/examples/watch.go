@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -31,6 +32,8 @@ func read(url, index string) (text []byte, next string, err error) {
 		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
 	}
 	client := http.Client{Transport: transport, Timeout: 10 * time.Second}
+	// A redirect could take the token to a subdomain, another port or plain HTTP.
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	if index != "" {
 		url, client.Timeout = url+"&wait=30s&index="+index, 45*time.Second
 	}
@@ -53,40 +56,59 @@ func read(url, index string) (text []byte, next string, err error) {
 	return text, next, err
 }
 
-// watch passes the values to apply whenever they change. If the first read fails, it starts from the saved ones.
-func watch(namespace, saved string, apply func(json.RawMessage)) {
+// watch passes the values to apply whenever they change, and again if it fails. In an outage, it starts from the saved ones.
+func watch(namespace, saved string, apply func(json.RawMessage) error) {
 	server := strings.TrimSuffix(os.Getenv("CONFMAN_URL"), "/")
 	url := server + "/api/v1/effective" + strings.TrimSuffix(namespace, "/") + "?plain=true"
-	var current []byte
+	var applied []byte
+	use := func(text []byte) (err error) {
+		if bytes.Equal(text, applied) {
+			return nil
+		}
+		defer func() {
+			if cause := recover(); cause != nil {
+				err = fmt.Errorf("panic: %v", cause)
+			}
+		}()
+		applied = nil // If apply fails, the application may have half of the values.
+		if err = apply(text); err == nil {
+			applied = text
+		}
+		return err
+	}
+
 	for index := ""; ; {
 		text, next, err := read(url, index)
 		index = next
-		if err == nil && len(text) > 0 {
-			if !bytes.Equal(text, current) {
-				current = text
-				apply(current)
+		if err != nil {
+			if last, _ := os.ReadFile(saved); applied == nil && json.Valid(last) {
+				err = errors.Join(err, use(last))
 			}
-			if err = os.WriteFile(saved+".new", text, 0o600); err == nil {
-				err = os.Rename(saved+".new", saved)
+		} else if len(text) > 0 {
+			if err = use(text); err == nil {
+				err = save(saved, text)
 			}
 		}
 		if err != nil {
 			log.Print("retrying: ", err)
-			if last, _ := os.ReadFile(saved); current == nil && json.Valid(last) {
-				current = last
-				apply(current)
-			}
+			index = ""
 			time.Sleep(time.Duration(500+rand.Intn(1000)) * time.Millisecond)
 		}
 	}
+}
+
+func save(path string, text []byte) error {
+	if err := os.WriteFile(path+".new", text, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
 }
 
 func main() {
 	if len(os.Args) != 3 {
 		log.Fatal("usage: CONFMAN_URL=… CONFMAN_TOKEN_FILE=… watch NAMESPACE SAVED_FILE")
 	}
-	watch(os.Args[1], os.Args[2], func(values json.RawMessage) {
-		line, _ := json.Marshal(values) // Cannot fail: the text is valid JSON.
-		fmt.Println(string(line))
+	watch(os.Args[1], os.Args[2], func(values json.RawMessage) error {
+		return json.NewEncoder(os.Stdout).Encode(values)
 	})
 }

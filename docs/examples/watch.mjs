@@ -29,29 +29,34 @@ async function read(url, index) {
 }
 
 /**
- * Passes the values to `apply` whenever they change. If the first read fails, starts from the saved ones.
- * @type {(namespace: string, saved: string, apply: (values: Record<string, unknown>) => void) => Promise<never>}
+ * Passes the values to `apply` whenever they change, and again if it fails. In an outage, starts from the saved ones.
+ * @type {(namespace: string, saved: string, apply: (values: Record<string, unknown>) => unknown) => Promise<never>}
  */
 async function watch(namespace, saved, apply) {
   const url = `${server.replace(/\/$/, "")}/api/v1/effective${namespace.replace(/\/$/, "")}?plain=true`;
-  let [index, current] = ["", ""];
-  /** @type {(json: string) => void} */
-  const use = (json) => {
-    apply(JSON.parse(json));
-    current = json;
+  let [index, applied] = ["", ""];
+  /** @type {(json: string) => Promise<void>} */
+  const use = async (json) => {
+    if (json === applied) return;
+    const values = JSON.parse(json);
+    applied = ""; // If `apply` fails, the application may have half of the values.
+    await apply(values);
+    applied = json;
   };
   for (;;) {
     try {
-      const answer = await read(url, index);
+      const answer = await read(url, index).catch(async (error) => {
+        if (!applied) await readFile(saved, "utf8").then(use).catch(console.error);
+        throw error;
+      });
       index = answer.index;
       if (!answer.json) continue;
-      if (answer.json !== current) use(answer.json);
-      await writeFile(`${saved}.new`, current, { mode: 0o600 });
+      await use(answer.json);
+      await writeFile(`${saved}.new`, answer.json, { mode: 0o600 });
       await rename(`${saved}.new`, saved);
     } catch (error) {
       console.error(`retrying: ${error}`);
       index = "";
-      if (!current) await readFile(saved, "utf8").then(use).catch(console.error);
       await sleep(500 + Math.random() * 1000);
     }
   }

@@ -9,8 +9,6 @@ import random
 import ssl
 import sys
 import time
-from contextlib import suppress
-from http.client import HTTPException
 from pathlib import Path
 from typing import Any, Callable, Optional
 from urllib.error import HTTPError
@@ -20,12 +18,13 @@ from urllib.request import Request, urlopen
 def read(url: str, index: str) -> tuple[Optional[str], str]:
     """Returns the JSON text and its index. Given an index, waits for a change; None means that there was none."""
     # Kubernetes replaces the token and the CA, so read both for every request.
-    headers = {"Authorization": f"Bearer {Path(os.environ['CONFMAN_TOKEN_FILE']).read_text().strip()}"}
+    token = Path(os.environ["CONFMAN_TOKEN_FILE"]).read_text().strip()
     tls = ssl.create_default_context(cafile=os.environ.get("CONFMAN_CA_FILE"))
-    request = Request(f"{url}&wait=30s&index={index}" if index else url, headers=headers)
+    request = Request(f"{url}&wait=30s&index={index}" if index else url)
+    request.add_unredirected_header("Authorization", f"Bearer {token}")
     try:
         with urlopen(request, timeout=45 if index else 10, context=tls) as response:
-            if "Confman-Index" not in response.headers:
+            if response.url != request.full_url or "Confman-Index" not in response.headers:
                 raise OSError("the response is not Confman's")
             return response.read().decode(), response.headers["Confman-Index"]
     except HTTPError as error:
@@ -35,25 +34,34 @@ def read(url: str, index: str) -> tuple[Optional[str], str]:
 
 
 def watch(namespace: str, saved: Path, apply: Callable[[dict[str, Any]], None]) -> None:
-    """Passes the values to `apply` whenever they change. If the first read fails, starts from the saved ones."""
+    """Passes the values to `apply` whenever they change, and again if it raises. In an outage, starts from the saved ones."""
     url = f"{os.environ['CONFMAN_URL'].rstrip('/')}/api/v1/effective{namespace.rstrip('/')}?plain=true"
-    index, current = "", None
+    index, applied = "", None
+
+    def use(text: str) -> None:
+        nonlocal applied
+        if text != applied:
+            values = json.loads(text)
+            applied = None  # If `apply` fails, the application may have half of the values.
+            apply(values)
+            applied = text
+
     while True:
         try:
-            text, index = read(url, index)
-            if text is not None and text != current:
-                apply(json.loads(text))
-                current = text
+            try:
+                text, index = read(url, index)
+            except Exception:
+                if applied is None and saved.exists():
+                    use(saved.read_text("utf-8"))
+                raise
             if text is not None:
+                use(text)
                 with open(os.open(f"{saved}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
                     file.write(text.encode())
                 os.replace(f"{saved}.new", saved)
-        except (OSError, HTTPException, ValueError) as error:
-            print(f"retrying: {error}", file=sys.stderr)
+        except Exception as error:
+            print(f"retrying: {error!r}", file=sys.stderr)
             index = ""
-            if current is None:
-                with suppress(OSError, ValueError):
-                    apply(json.loads(current := saved.read_text("utf-8")))
             time.sleep(random.uniform(0.5, 1.5))
 
 

@@ -6,6 +6,7 @@ mod charts;
 mod disasters;
 mod documents;
 mod examples;
+mod failing_callbacks;
 mod first_steps;
 mod gitops;
 mod go_tests;

@@ -13,7 +13,8 @@ use serde_json::json;
 
 use crate::examples::send_expecting_success;
 
-/// Passes `/confman/` to a node, answers `/login/` with a page, `/maintenance/` with JSON, and anything else with its own 404.
+/// Passes `/confman/` to a node, and redirects `/moved/` there. Answers `/login/` with a page, `/maintenance/` with JSON, and
+/// anything else with its own 404.
 pub(crate) struct Nginx {
     pub(crate) origin: String,
     _process: Process,
@@ -30,6 +31,7 @@ impl Nginx {
             "daemon off; master_process off; pid nginx.pid; events {{}} http {{ access_log off; {folders} server {{ \
              listen {address}; location / {{ return 404; }} location /confman/ {{ proxy_pass http://{node}/; }} \
              location /login/ {{ default_type text/html; return 200 'Sign in'; }} \
+             location /moved/ {{ return 302 http://{node}/api/v1/effective?plain=true; }} \
              location /maintenance/ {{ default_type application/json; return 200 '{{}}'; }} }} }}"
         );
         std::fs::write(dir.join("nginx.conf"), settings)?;
