@@ -5,6 +5,7 @@ mod command;
 mod load;
 mod persistent_file;
 mod samples;
+mod signals;
 mod users;
 
 use std::io::Write as _;
@@ -23,10 +24,9 @@ use confman_core::proposal::{Command, InitialiseCluster};
 use confman_store::Member;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use openraft::errors::{InitializeError, RaftError};
-use rustix::process::Signal;
-use tokio::signal::unix::{SignalKind, signal};
 
 use self::persistent_file::read_or_create;
+use self::signals::StopSignals;
 pub use self::users::DevUsers;
 use self::users::{TOKEN_LIFETIME_HOURS, USER_NAMES};
 use super::args::DevArgs;
@@ -58,7 +58,7 @@ curl -sS -H "X-API-Key: $KEY" $url/audit"#;
 /// Shell commands that walk two users through submitting and approving a change. They use `url`, `ADA` and `BOB`.
 const REVIEW_WALKTHROUGH: &str = include_str!("dev/people.txt").trim_ascii_end();
 
-/// Runs a development node until SIGINT or SIGTERM, or until its command ends. Without `--data-dir`, its data is deleted
+/// Runs a development node until a signal stops it, or until its command ends. Without `--data-dir`, its data is deleted
 /// on exit.
 pub fn run(args: DevArgs) -> anyhow::Result<()> {
     // The output of a command should not drown in the node's.
@@ -72,8 +72,7 @@ pub fn run(args: DevArgs) -> anyhow::Result<()> {
 }
 
 async fn serve(dir: &Path, args: DevArgs, namespaces: &load::Namespaces) -> anyhow::Result<()> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
+    let signals = StopSignals::catch()?;
     let exporter = spans::start("dev").context("spans cannot be exported")?;
     let key = load_or_create_api_key(dir, KEY_FILE)?;
     let mut reader_keys = Vec::new();
@@ -110,14 +109,8 @@ async fn serve(dir: &Path, args: DevArgs, namespaces: &load::Namespaces) -> anyh
     }
 
     let key_file = dir.join(KEY_FILE);
-    let stop = async {
-        tokio::select! {
-            _ = terminate.recv() => Signal::TERM,
-            _ = interrupt.recv() => Signal::INT,
-        }
-    };
     let result = tokio::select! {
-        result = command::run(&args.command, &url, &key_file, stop) => result,
+        result = command::run(&args.command, &url, &key_file, signals) => result,
         reason = node.wait_for_failure() => anyhow::bail!(reason),
     };
     node.stop().await;

@@ -5,26 +5,32 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use rustix::process::{Pid, Signal, kill_process};
+use futures::FutureExt as _;
+use rustix::process::{Pid, kill_process};
 use tokio::process::{Child, Command};
 
+use super::signals::{Stop, StopSignals};
 use crate::cli::run::CommandFailed;
 
 /// How long the command may clean up after a signal, while the node still serves.
 const GRACE_PERIOD: Duration = Duration::from_secs(30);
 
-/// Runs `command` with the variables that `kubectl confman onboard` gives a pod, until it ends or `stop` has a signal.
+/// Runs `command` with the variables that `kubectl confman onboard` gives a pod, until it ends or a signal stops it.
 /// Without a command, only waits for the signal.
 pub(super) async fn run(
     command: &[String],
     url: &str,
     key_file: &Path,
-    stop: impl Future<Output = Signal>,
+    mut signals: StopSignals,
 ) -> anyhow::Result<()> {
     let Some((program, arguments)) = command.split_first() else {
-        stop.await;
+        signals.next().await;
         return Ok(());
     };
+    if let Some(stop) = signals.next().now_or_never() {
+        return Err(stopped_by(stop));
+    }
+
     let mut child = Command::new(program);
     child.args(arguments).kill_on_drop(true);
     child.env("CONFMAN_URL", url).env("CONFMAN_TOKEN_FILE", key_file);
@@ -32,10 +38,10 @@ pub(super) async fn run(
 
     let status = tokio::select! {
         status = child.wait() => status.with_context(|| format!("cannot wait for {program}"))?,
-        signal = stop => {
-            let_finish(&mut child, signal).await;
-            // An interrupted test run has not passed, whatever it exits with.
-            return Err(failed_with(Some(128 + signal.as_raw())));
+        stop = signals.next() => {
+            // Whatever still runs afterwards is killed when it is dropped.
+            let _ = tokio::time::timeout(GRACE_PERIOD, let_finish(&mut child, stop, signals)).await;
+            return Err(stopped_by(stop));
         }
     };
     if status.success() {
@@ -47,17 +53,23 @@ pub(super) async fn run(
     ))
 }
 
-async fn let_finish(child: &mut Child, signal: Signal) {
-    // A terminal sends its interrupt to the command too, and a second one would cut its cleanup short.
-    let pid = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?));
-    if signal == Signal::TERM
-        && let Some(pid) = pid
-    {
-        // The command may have ended just now.
-        let _ = kill_process(pid, signal);
+/// Sees that the command gets `stop` and each later signal exactly once, since a second would cut its cleanup short.
+async fn let_finish(child: &mut Child, mut stop: Stop, mut signals: StopSignals) {
+    while let Some(pid) = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)) {
+        if !stop.is_typed {
+            // The command may have ended just now.
+            let _ = kill_process(pid, stop.signal);
+        }
+        tokio::select! {
+            _ = child.wait() => return,
+            next = signals.next() => stop = next,
+        }
     }
-    // Whatever still runs afterwards is killed when it is dropped.
-    let _ = tokio::time::timeout(GRACE_PERIOD, child.wait()).await;
+}
+
+/// An interrupted test run has not passed, whatever it exits with.
+fn stopped_by(stop: Stop) -> anyhow::Error {
+    failed_with(Some(128 + stop.signal.as_raw()))
 }
 
 fn failed_with(code: Option<i32>) -> anyhow::Error {

@@ -29,9 +29,10 @@ fn run(files: &[(&str, &str)], arguments: &str, script: &str) -> Output {
     for (name, text) in files {
         std::fs::write(dir.path().join(name), text).expect("a file");
     }
-    let mut command = std::process::Command::new(NODE_BINARY);
+    // The tests themselves may run under `nohup`.
+    let mut command = std::process::Command::new("perl");
     command
-        .arg("dev")
+        .args(["-e", "$SIG{HUP} = 'DEFAULT'; exec @ARGV", NODE_BINARY, "dev"])
         .args(arguments.split(' '))
         .args(["--", "sh", "-c", script]);
     command.current_dir(dir.path()).env("no_proxy", "*");
@@ -100,12 +101,26 @@ fn exits_with_the_code_of_the_command() {
 }
 
 #[test]
-fn terminated_command_cleans_up_while_the_node_serves() {
-    let script = r#"trap 'curl -fsS "$CONFMAN_URL/api/v1/whoami" >/dev/null --oauth2-bearer "$(cat "$CONFMAN_TOKEN_FILE")" \
-        && echo cleaned up; exit' TERM; kill -TERM $PPID; while sleep 0.05; do :; done"#;
-    let output = run(&[("shop.yaml", SHOP)], "--from shop.yaml", script);
-    assert_eq!(String::from_utf8_lossy(&output.stdout), "cleaned up\n");
-    assert_eq!(output.status.code(), Some(128 + 15));
+fn stopped_command_cleans_up_while_the_node_serves() {
+    for (name, number) in [("HUP", 1), ("INT", 2), ("QUIT", 3), ("TERM", 15)] {
+        let script = format!(
+            r#"trap 'curl -fsS "$CONFMAN_URL/api/v1/whoami" >/dev/null --oauth2-bearer "$(cat "$CONFMAN_TOKEN_FILE")" \
+            && echo cleaned up; exit' {name}; kill -{name} $PPID; while sleep 0.05; do :; done"#
+        );
+        let output = run(&[("shop.yaml", SHOP)], "--from shop.yaml", &script);
+        assert_eq!(String::from_utf8_lossy(&output.stdout), "cleaned up\n", "{name}");
+        assert_eq!(output.status.code(), Some(128 + number), "{name}");
+    }
+}
+
+#[test]
+fn hangup_stops_nothing_under_nohup() {
+    let script = "kill -HUP $PPID $$; sleep 0.2; echo running";
+    let mut command = std::process::Command::new("nohup");
+    command.args([NODE_BINARY, "dev", "--port", "0", "--", "sh", "-c", script]);
+    let output = command.output().expect("nohup");
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "running\n");
+    assert_eq!(output.status.code(), Some(0));
 }
 
 #[test]
