@@ -70,9 +70,9 @@ with_options! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
         pub on_behalf_of: Vec<String>,
-        /// Also request the deletion of keys that this set has listed and no set lists any more. Default: false, which leaves them live.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        pub prune: bool,
+        /// Request the deletion of keys that this set has listed and no set lists any more. `false` leaves them live. Default: true.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub prune: Option<bool>,
     }
     after_options {
         /// Metadata of the last edit of the values. Written by admission only.
@@ -99,13 +99,37 @@ with_options! {
         /// contributor once those values are back.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         pub replaced: BTreeMap<String, BTreeMap<String, String>>,
-        /// The keys that the edit deletes because `prune` is set.
+        /// The keys that the edit prunes.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub deletes: Vec<String>,
+        /// The keys that the set dropped before 0.10 and left live. Only an explicit `prune: true` prunes them.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub leftovers: Vec<String>,
         /// How often the operator has had this edit stamped again with other `deletes`, as when a key moves to another set.
-        /// Absent if it may not, because the edit was made without `prune` or before 0.9.
+        /// Absent if it may not, because the edit does not prune or was made before 0.9.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub renewals: Option<i32>,
+    }
+}
+
+impl ConfigSetSpec {
+    /// Whether a new edit requests the deletion of the keys that it drops.
+    pub fn prunes(&self) -> bool {
+        self.prune != Some(false)
+    }
+
+    /// Whether the set dropped `key`, if it does not list it, at a time when it did not prune by default.
+    pub fn is_leftover(&self, key: &str) -> bool {
+        let spares = |edit: &ConfigSetEdit| {
+            let names = |keys: &[String]| keys.iter().any(|name| name == key);
+            names(&edit.leftovers) || (edit.renewals.is_none() && !names(&edit.deletes))
+        };
+        self.prune.is_none() && self.edit.as_ref().is_some_and(spares)
+    }
+
+    /// Whether the set asks for the deletion of `key` once no set lists it.
+    pub fn prunes_key(&self, key: &str) -> bool {
+        self.prunes() && !self.is_leftover(key)
     }
 }
 

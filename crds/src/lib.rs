@@ -15,7 +15,6 @@
 //! let spec = ConfigSetSpec {
 //!     namespace_ref: NamespaceRef { name: "payments".to_owned() },
 //!     values: [("rate-limit".to_owned(), serde_json::json!(100))].into(),
-//!     prune: true,
 //!     ..ConfigSetSpec::default()
 //! };
 //! let set = ConfigSet::new("checkout", spec);

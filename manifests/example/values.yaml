@@ -4,7 +4,6 @@ kind: ConfigSet
 metadata: {name: defaults, namespace: config}
 spec:
   namespaceRef: {name: environments}
-  prune: true
   values:
     timeout-ms: 5000
 ---
@@ -13,7 +12,6 @@ kind: ConfigSet
 metadata: {name: staging, namespace: config}
 spec:
   namespaceRef: {name: gateway-staging}
-  prune: true
   values:
     rate-limit: 100
 ---
@@ -22,7 +20,6 @@ kind: ConfigSet
 metadata: {name: prod, namespace: config}
 spec:
   namespaceRef: {name: gateway-prod}
-  prune: true
   values:
     rate-limit: 1000
 ---
@@ -31,7 +28,6 @@ kind: ConfigSet
 metadata: {name: stripe, namespace: config}
 spec:
   namespaceRef: {name: stripe}
-  prune: true
   values:
     api-version: "2024-01-01"
   # A manifest must not hold a secret, so this is a reference, which the application resolves.

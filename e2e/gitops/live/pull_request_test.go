@@ -30,7 +30,6 @@ kind: ConfigSet
 metadata: {name: checkout}
 spec:
   namespaceRef: {name: checkout}
-  prune: true
   values:
     timeout: 30s
     retries: 3

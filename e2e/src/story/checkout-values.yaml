@@ -10,6 +10,5 @@ spec:
   reason: More workers for the sale
   undoWindow: 1h
   autoUndo: true
-  prune: true
   values:
     WORKERS: 500

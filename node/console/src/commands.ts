@@ -118,7 +118,7 @@ export function configSetYaml(set: KubernetesObject, changes: KeyChange[], terms
     const entry = configSetEntry(change);
     if (entry)
       sections.set(entry[0], [...(sections.get(entry[0]) ?? []), `    ${quoted(shownKey(change.key))}: ${entry[1]}`]);
-    else removals.push(`  # Remove ${quoted(shownKey(change.key))}; with prune: true that deletes it.`);
+    else removals.push(`  # Remove ${quoted(shownKey(change.key))}; that deletes it, unless prune is false.`);
   }
   return [
     "apiVersion: confman.io/v1alpha1",

@@ -33,6 +33,8 @@ pub struct NewConfigSet<'a> {
     pub values: KeyValues,
     pub options: PublishingOptions,
     pub prune: bool,
+    /// The dropped keys that stay live in spite of `prune`.
+    pub leftovers: &'a [String],
     pub reason: Option<&'a str>,
     pub on_behalf_of: &'a [String],
     /// The value of the resubmit annotation. Changing it makes the write a new edit, even if nothing else changed.
@@ -45,6 +47,7 @@ pub struct StoredConfigSet<'a> {
     pub values: Option<KeyValues>,
     pub options: Option<PublishingOptions>,
     pub prune: bool,
+    pub leftovers: Vec<String>,
     pub resubmit: Option<&'a str>,
     pub last_edit: Option<StoredEdit<'a>>,
     pub status: ReportedStatus<'a>,
@@ -90,6 +93,7 @@ pub enum WriteKind {
 #[derive(Clone, Default)]
 pub struct NewEdit {
     pub deletes: Vec<String>,
+    pub leftovers: Vec<String>,
     pub reason: Option<String>,
     /// The authors besides the user who writes the edit. Like that user, they cannot approve it.
     pub contributors: Vec<String>,
@@ -130,9 +134,13 @@ impl StoredConfigSet<'_> {
         replaced
     }
 
+    fn prunes_like(&self, new: &NewConfigSet<'_>) -> bool {
+        self.prune == new.prune && self.leftovers == new.leftovers
+    }
+
     /// The keys that writing `new` changes, as in [`ReplacedValues`]. `None` if the write does something else.
     fn replaced_by(&self, new: &NewConfigSet<'_>) -> Option<BTreeMap<String, String>> {
-        let has_same_options = self.options == Some(new.options) && self.prune == new.prune;
+        let has_same_options = self.options == Some(new.options) && self.prunes_like(new);
         let old = self.values.as_ref().filter(|_| has_same_options)?;
         let mut replaced = BTreeMap::new();
         let keys = old.keys().chain(new.values.keys());
@@ -172,7 +180,7 @@ impl StoredConfigSet<'_> {
         // deleted, if the author asks for one, or if the open request must be replaced.
         self.values.as_ref() == Some(&new.values)
             && !becomes_permanent
-            && (self.prune == new.prune || deleted.eq(&edit.deletes))
+            && (self.prunes_like(new) || deleted.eq(&edit.deletes))
             && !is_resubmitted
             && !replaces_open_request
     }
@@ -186,7 +194,12 @@ pub fn classify_write(
     now: Timestamp,
 ) -> Result<WriteKind, EditError> {
     let published = stored.map(|stored| stored.status.published_keys).unwrap_or_default();
-    let deletes = keys_to_prune(new.prune, published, new.values.keys().map(ConfigKey::as_str));
+    let listed = new.values.keys().map(ConfigKey::as_str);
+    let deletes = keys_to_prune(
+        new.prune,
+        published,
+        listed.chain(new.leftovers.iter().map(String::as_str)),
+    );
     let (authors, replaced) = stored
         .map(|stored| track_authors(stored, new, &deletes, username))
         .unwrap_or_default();
@@ -198,6 +211,7 @@ pub fn classify_write(
     let edit = NewEdit {
         options: new.options.without_past_schedule(now),
         deletes,
+        leftovers: new.leftovers.to_vec(),
         reason: request_reason(stored, new),
         contributors: others.into_iter().cloned().collect(),
         replaced,

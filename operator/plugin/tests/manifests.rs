@@ -21,7 +21,7 @@ spec:
   jsonValues: {nothing: "null", spaced: '{"b": 1.0, "a": null}'}
   secretRefs: {key: "vault://payments/stripe#key"}
   binaryValues: {logo: iQA=}
-  prune: true
+  prune: false
   undoWindow: 90m
   autoUndo: true
   publishAt: 2030-01-31T09:00:00+02:00
@@ -44,7 +44,7 @@ fn rendered_manifest_has_the_digests_and_options_of_admission() {
         assert_eq!(manifest.values, digests);
         assert_eq!(
             (manifest.options.request, manifest.options.prune),
-            (options, spec.prune)
+            (options, spec.prunes())
         );
     }
 }

@@ -139,7 +139,6 @@ spec:
       b: no
   binaryValues:
     logo: "iQA="
-  prune: true
 "#;
     assert_eq!(String::from_utf8_lossy(&output.stdout), expected);
 }

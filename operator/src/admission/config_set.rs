@@ -5,14 +5,12 @@
 //! keys to prune (`deletes`). The operator later creates the request from it. To renew an edit is to stamp it again in
 //! its author's name with other `deletes`, as when a pruned key turns out to have moved to another set.
 
-use confman_api::config_set::{NewEdit, WriteKind, keys_to_prune, request_name};
-use confman_api::ids::{ClusterId, ConfigKey, Timestamp};
+use confman_api::config_set::{NewEdit, WriteKind, request_name};
+use confman_api::ids::{ClusterId, Timestamp};
 use confman_api::setting_name::show_keys;
 use confman_api::stamp::{RequesterStatement, StampedUser};
-use confman_crds::{ConfigNamespace, ConfigSet, ConfigSetEdit, PublishRequestSpec};
+use confman_crds::{ConfigSet, ConfigSetEdit, PublishRequestSpec};
 use confman_translate::config_set::{self, RenewalScope};
-use confman_translate::projection::is_deployed;
-use confman_translate::text::truncate;
 use confman_translate::{self as translate};
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -25,8 +23,6 @@ use super::signer;
 use super::state::Admission;
 
 const EDIT_POINTER: &str = "/spec/edit";
-/// The API server may cut a warning after 256 characters, and the advice comes last.
-const MAX_KEY_LIST_BYTES: usize = 120;
 
 /// Who made an edit, for which cluster, and when.
 struct Author {
@@ -50,8 +46,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let username = &request.user_info.username;
     let kind = config_set::find_write_kind(stored.as_ref(), &new, username, signer::now())?;
     if !matches!(kind, WriteKind::Unchanged) {
-        let warnings = edit_warnings(&admission.lookup, stored.as_ref(), &new).await;
-        request.warnings.lock().extend(warnings);
+        request.warnings.lock().extend(edit_warnings(stored.as_ref(), &new));
     }
     let edit = match (kind, stored) {
         // `find_write_kind` sees no new edit in a renewal, which changes only `spec.edit`.
@@ -93,7 +88,7 @@ async fn stamp_edit(
     };
     Ok(ConfigSetEdit {
         // Only an edit that has this counter can be renewed, and only one that prunes needs that.
-        renewals: set.spec.prune.then_some(0),
+        renewals: set.spec.prunes().then_some(0),
         ..attach_stamp(admission, request, set, edit, author)?
     })
 }
@@ -193,18 +188,15 @@ fn attach_stamp(
         reason: edit.reason,
         contributors: edit.contributors,
         deletes: edit.deletes,
+        leftovers: edit.leftovers,
         replaced: edit.replaced,
         ..ConfigSetEdit::default().with_options(spec.options())
     })
 }
 
-/// Warns if an edit overwrites drifted keys, leaves dropped keys live, or has a `publishAt` that has passed.
-async fn edit_warnings(lookup: &ApiServerLookup, stored: Option<&ConfigSet>, new: &ConfigSet) -> Vec<String> {
-    let mut warnings = Vec::new();
-    if let Some(stored) = stored {
-        warnings.extend(overwrite_warning(stored, new));
-        warnings.extend(not_pruned_warning(lookup, stored, new).await);
-    }
+/// Warns if an edit overwrites drifted keys, or has a `publishAt` that has passed.
+fn edit_warnings(stored: Option<&ConfigSet>, new: &ConfigSet) -> Vec<String> {
+    let mut warnings = Vec::from_iter(stored.and_then(|stored| overwrite_warning(stored, new)));
     if let Some(at) = config_set::past_schedule(&new.spec, signer::now()) {
         warnings.push(format!(
             "spec.publishAt: {at} has passed, so this edit is published on approval; set a later time, or remove it"
@@ -218,22 +210,6 @@ fn overwrite_warning(stored: &ConfigSet, new: &ConfigSet) -> Option<String> {
     (!keys.is_empty()).then(|| {
         format!("these keys were changed from elsewhere, and this edit requests their values in the spec: {keys}")
     })
-}
-
-/// Names the keys that a set without `prune` drops. Admission cannot list the other sets, to which they may be moving.
-async fn not_pruned_warning(lookup: &ApiServerLookup, stored: &ConfigSet, new: &ConfigSet) -> Option<String> {
-    let published = &stored.status.as_ref().filter(|_| !new.spec.prune)?.published_keys;
-    let values = config_set::desired_values(&new.spec).ok()?;
-    let mut dropped = keys_to_prune(true, published, values.keys().map(ConfigKey::as_str));
-    if dropped.is_empty() {
-        return None;
-    }
-
-    let (namespace, name) = (stored.namespace()?, &new.spec.namespace_ref.name);
-    let target = lookup.get_object::<ConfigNamespace>(&namespace, name).await.ok()??;
-    dropped.retain(|key| !is_deployed(&target.spec.projections, key));
-    let keys = truncate(&show_keys(dropped.join(", ")), MAX_KEY_LIST_BYTES);
-    (!keys.is_empty()).then(|| config_set::not_pruned_message(&keys) + ", unless another ConfigSet takes over")
 }
 
 /// Denies a request that belongs to a `ConfigSet` unless it exactly matches the latest stored edit. The operator

@@ -59,9 +59,9 @@ async fn only_complete_last_edit_is_admitted_and_signed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn operator_renews_an_edit_and_changes_nothing_else() {
     let world = World::new().await;
-    let mut pruning = config_set_spec();
-    pruning["prune"] = json!(true);
-    for (name, spec) in [("app", pruning), ("keeping", config_set_spec())] {
+    let mut keeping = config_set_spec();
+    keeping["prune"] = json!(false);
+    for (name, spec) in [("app", config_set_spec()), ("keeping", keeping)] {
         world.create("ada", "configsets", name, spec).await.expect("ada edits");
     }
     let operator = world.operator_api::<ConfigSet>().await;
@@ -91,8 +91,7 @@ async fn operator_renews_an_edit_and_changes_nothing_else() {
 #[tokio::test(flavor = "multi_thread")]
 async fn edit_that_admission_has_not_stamped_is_not_renewed() {
     let world = World::new().await;
-    let mut spec = config_set_spec();
-    spec["prune"] = json!(true);
+    let spec = config_set_spec();
     world.create("ada", "configsets", "app", spec).await.expect("ada edits");
     world.bypass_webhook().await;
     let forged = json!({"spec": {"edit": {"requestedBy": {"time": "2020-01-01T00:00:00.000Z"}}}});

@@ -142,7 +142,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     })
     .await;
 
-    fixture.apply("ada", "values: {host: db-1}, prune: true", WAITING).await;
+    fixture.apply("ada", "values: {host: db-1}", WAITING).await;
     fixture.publish(&["/adopted", "/port"]).await;
     assert_shows(&fixture.run("kubectl confman get payments/port"), 4, &[]);
 
@@ -150,7 +150,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     assert_shows(&fixture.run("kubectl apply -f config/rival.yaml"), 0, &[]);
     assert_contains(&sets.wait_reason("app", "KeyClaimedTwice").await, "host (in rival)");
     // A key that moves to the other set is not pruned.
-    fixture.apply("ada", "values: {other: 1}, prune: true", WAITING).await;
+    fixture.apply("ada", "values: {other: 1}", WAITING).await;
     fixture.publish(&["/other"]).await;
     assert_shows(&fixture.run("kubectl delete configset app rival"), 0, &[]);
     assert_shows(&fixture.run("kubectl confman get payments"), 0, &["other", "db-1"]);

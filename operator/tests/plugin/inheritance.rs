@@ -76,7 +76,7 @@ impl Hierarchy {
     }
 
     async fn create_set(&self, name: &str, namespace: &str, values: Value) {
-        let spec = json!({"namespaceRef": {"name": namespace}, "values": values, "prune": true});
+        let spec = json!({"namespaceRef": {"name": namespace}, "values": values});
         self.sets
             .must_create(json!({"metadata": {"name": name}, "spec": spec}))
             .await;

@@ -122,7 +122,7 @@ fn each_step_of_a_handover_is_valid() {
     let child = namespace("/shop/db", json!({})) + &set("db", &["url: a"]);
     let write = |name: &str, child: &str, values: &[&str]| {
         let parent = namespace("/shop", json!({})) + &set("shop", values);
-        checkout.write(name, format!("{parent}  prune: true\n{child}"));
+        checkout.write(name, format!("{parent}{child}"));
     };
     write("before.yaml", "", &["limit: 1", "db/url: a"]);
     write("copied.yaml", &child, &["limit: 1", "db/url: a"]);
@@ -407,17 +407,14 @@ fn dropped_key_and_past_schedule_of_a_set_are_warnings() {
         checkout.write(name, shop(&json!({})) + &object("ConfigSet", "shop", &spec));
     };
     write("base.yaml", json!({"values": {"rate": 1, "debug": true}}));
-    write("kept.yaml", json!({"values": {"rate": 1}}));
+    write("kept.yaml", json!({"values": {"rate": 1}, "prune": false}));
     checkout.check(
         "-f kept.yaml --base base.yaml",
         0,
         &["not in the spec: debug. Set spec.prune"],
     );
     let past = "2020-01-01T00:00:00Z";
-    write(
-        "pruned.yaml",
-        json!({"values": {"rate": 1}, "prune": true, "publishAt": past}),
-    );
+    write("pruned.yaml", json!({"values": {"rate": 1}, "publishAt": past}));
     let screen = checkout.check("-f pruned.yaml --base base.yaml", 0, &["is in the past"]);
     assert!(!screen.contains("Set spec.prune"), "{screen}");
 }

@@ -148,12 +148,25 @@ fn to_status(set: &ConfigSet) -> ReportedStatus<'_> {
         })
 }
 
+/// Returns the leftovers of `stored` that writing `spec` neither lists again nor prunes.
+fn leftovers(stored: Option<&ConfigSet>, spec: &ConfigSetSpec) -> Vec<String> {
+    let Some(stored) = stored.filter(|_| spec.prune.is_none()) else {
+        return Vec::new();
+    };
+    let entries = [sorted_entries(&stored.spec), sorted_entries(spec)];
+    let listed = entries.iter().flatten().map(|(_, entry)| entry.key.as_str());
+    let mut dropped = rules::keys_to_prune(true, to_status(stored).published_keys, listed);
+    dropped.retain(|key| stored.spec.is_leftover(key));
+    dropped
+}
+
 fn to_stored_set(set: &ConfigSet) -> StoredConfigSet<'_> {
     StoredConfigSet {
         name: set.metadata.name.as_deref().unwrap_or_default(),
         values: desired_values(&set.spec).ok(),
         options: valid_options(&set.spec),
-        prune: set.spec.prune,
+        prune: set.spec.prunes(),
+        leftovers: leftovers(Some(set), &set.spec),
         resubmit: resubmit_annotation(set),
         last_edit: set.spec.edit.as_ref().map(|edit| StoredEdit {
             nonce: &edit.requested_by.nonce,
@@ -172,7 +185,7 @@ pub fn past_schedule(spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> 
     valid_options(spec)?.past_schedule(now)
 }
 
-/// Tells the author of a set without `prune` that the `keys` which it no longer lists stay live.
+/// Tells the author of a set that the `keys` which it no longer lists stay live.
 pub fn not_pruned_message(keys: &str) -> String {
     format!("still live, but not in the spec: {keys}. Set spec.prune to true to request the deletion")
 }
@@ -180,7 +193,7 @@ pub fn not_pruned_message(keys: &str) -> String {
 /// Names the `keys` of the deleted `set`, which no other set continues.
 pub fn abandoned_message(set: &str, keys: &str) -> String {
     format!(
-        "still live, although ConfigSet {set} was deleted: {keys}. To request the deletion, apply {set} with spec.prune and no values"
+        "still live, although ConfigSet {set} was deleted: {keys}. To request the deletion, apply {set} with no values"
     )
 }
 
@@ -235,11 +248,12 @@ pub fn find_write_kind(
     username: &str,
     now: Timestamp,
 ) -> Result<WriteKind, FieldError> {
-    let spec = &new.spec;
+    let (spec, leftovers) = (&new.spec, leftovers(stored, &new.spec));
     let new = NewConfigSet {
         values: desired_values(spec)?,
         options: publishing::parse(&spec.options())?,
-        prune: spec.prune,
+        prune: spec.prunes(),
+        leftovers: &leftovers,
         reason: spec.reason.as_deref(),
         on_behalf_of: &spec.on_behalf_of,
         resubmit: resubmit_annotation(new),
@@ -256,9 +270,9 @@ pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, no
         sorted_entries(spec),
         stored.map(to_status).unwrap_or_default().published_keys,
     );
-    let listed = entries.iter().map(|(_, entry)| entry.key.as_str());
+    let (listed, leftovers) = (entries.iter().map(|(_, entry)| &entry.key), leftovers(stored, spec));
     let edit = NewEdit {
-        deletes: rules::keys_to_prune(spec.prune, published, listed),
+        deletes: rules::keys_to_prune(spec.prunes(), published, listed.chain(&leftovers).map(String::as_str)),
         options: options.unwrap_or_default(),
         ..NewEdit::default()
     };
@@ -309,6 +323,7 @@ pub fn stamped_edit(set: &ConfigSet) -> Option<NewEdit> {
     let edit = set.spec.edit.as_ref()?;
     let stamped = NewEdit {
         deletes: edit.deletes.clone(),
+        leftovers: edit.leftovers.clone(),
         reason: edit.reason.clone(),
         contributors: edit.contributors.clone(),
         replaced: edit.replaced.clone(),
@@ -329,13 +344,13 @@ pub enum RenewalScope {
 
 /// Returns which deletions a renewal of the last edit may have: any in the first hour, and later no new ones.
 ///
-/// `None` if the edit cannot be renewed: the set has no `prune`, the edit has no count of `renewals` because it was
-/// made without `prune` or by an earlier release, or that count has reached its limit.
+/// `None` if the edit cannot be renewed: the set has `prune: false`, the edit has no count of `renewals` because it
+/// does not prune or was made by an earlier release, or that count has reached its limit.
 pub fn renewal_scope(spec: &ConfigSetSpec, now: Timestamp) -> Option<RenewalScope> {
     const MAX_RENEWALS: i32 = 32;
     const RECENT_MILLIS: i64 = 60 * 60 * 1000;
 
-    let edit = spec.edit.as_ref().filter(|_| spec.prune)?;
+    let edit = spec.edit.as_ref().filter(|_| spec.prunes())?;
     edit.renewals.filter(|count| *count < MAX_RENEWALS)?;
     let edited_at = Timestamp::parse(&edit.requested_by.time).ok()?;
     let is_recent = now.as_millis().saturating_sub(edited_at.as_millis()) < RECENT_MILLIS;
@@ -543,9 +558,46 @@ mod tests {
     #[test]
     fn prune_deletes_only_keys_published_by_set() {
         let stored = edited_by_ada(json!({"publishedKeys": ["a"]}));
-        assert_eq!(edit(&stored, json!({})), None);
-        let pruned = edit(&stored, json!({"prune": true})).expect("an edit");
-        assert_eq!(pruned["changes"], json!([{"key": "a", "operation": "Delete"}]));
+        assert_eq!(edit(&stored, json!({"prune": false})), None);
+        for spec in [json!({}), json!({"prune": true})] {
+            let pruned = edit(&stored, spec).expect("an edit");
+            assert_eq!(pruned["changes"], json!([{"key": "a", "operation": "Delete"}]));
+        }
+    }
+
+    #[test]
+    fn key_that_an_earlier_release_left_live_needs_an_explicit_prune() {
+        let write = |stored: &ConfigSet, spec: Value| match find_write_kind(
+            Some(stored),
+            &set(spec, Value::Null),
+            "bob",
+            now(),
+        )
+        .expect("it is valid")
+        {
+            WriteKind::Edit(edit) => json!({"deletes": edit.deletes, "leftovers": edit.leftovers}),
+            WriteKind::Unchanged | WriteKind::Empty => Value::Null,
+        };
+        let released = edited_by_ada(json!({"publishedKeys": ["a", "b", "old"]}));
+        assert_eq!(write(&released, json!({"values": {"a": 1, "b": "x"}})), Value::Null);
+        let mut first = write(&released, json!({"values": {"a": 1}}));
+        assert_eq!(first, json!({"deletes": ["b"], "leftovers": ["old"]}));
+
+        first["requestedBy"] = json!({"username": "bob", "nonce": "n2"});
+        first["renewals"] = json!(0);
+        let status = json!({"publishedKeys": ["a", "old"]});
+        let edited = set(json!({"values": {"a": 1}, "edit": first}), status);
+        assert!(edited.spec.prunes_key("b") && !edited.spec.prunes_key("old"));
+        for (spec, deletes, leftovers) in [
+            (json!({"values": {"c": 1}}), json!(["a"]), json!(["old"])),
+            (json!({"values": {"a": 1, "old": 1}}), json!([]), json!([])),
+            (json!({"values": {"a": 1}, "prune": true}), json!(["old"]), json!([])),
+        ] {
+            assert_eq!(
+                write(&edited, spec),
+                json!({"deletes": deletes, "leftovers": leftovers})
+            );
+        }
     }
 
     #[test]

@@ -141,7 +141,7 @@ impl<'a> Spec<'a> {
             standby: self.field("standby", "a name such as payments-off", label)?,
             available_for: self.field("availableFor", "a period such as 90d", period)?,
         };
-        let prune = flag("prune")?;
+        let prune = self.field("prune", "true or false", Json::as_bool)?.unwrap_or(true);
         let options = ManifestOptions { request, prune };
         Ok(Manifest { values, options })
     }

@@ -140,7 +140,7 @@ fn invalid_yaml_has_its_cause() {
 #[test]
 fn config_set_is_selected_by_name_among_documents_and_lists() {
     let item = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "listed"},
-        "spec": {"prune": true}});
+        "spec": {}});
     let list = json!({"apiVersion": "v1", "kind": "List", "items": [item]});
     let text = format!("kind: Pod\nday: 2024-01-01\n---\n{}---\n{list}", values("{a: 1}"));
     let select = |text: &str, name| render_texts(&[("a.yaml", text)], Some(name)).expect("a manifest");

@@ -95,7 +95,6 @@ async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet,
     let object = resolve_config_namespace(options, &args.change.key).await?;
     let request_args = &args.change.request;
     let mut spec = json!({"namespaceRef": {"name": object}, "reason": request_args.reason, "onBehalfOf": request_args.on_behalf_of});
-    spec["prune"] = json!(true);
     request_args.publishing.add_to_spec(&mut spec);
     let invalid =
         |error: &dyn std::fmt::Display| FailureKind::Usage.with_message(format!("the ConfigSet is not valid: {error}"));

@@ -95,9 +95,12 @@ impl Ownership {
     /// Returns the command that records `keys`, unless the nodes have them or keep no record of this set.
     pub(super) fn to_command(&self, observed: &Observed, keys: &BTreeSet<String>) -> Option<RecordManagedKeys> {
         let (records, set) = (observed.records.as_ref()?, observed.set.name_any());
+        // A set that continues this one would prune its leftovers.
+        let is_leftover = |key: &String| self.dropped.contains(key) && observed.set.spec.is_leftover(key);
+        let inheritable = keys.iter().filter(|key| !is_leftover(key));
         let record = ManagedKeys {
             namespace: observed.path.clone()?,
-            keys: keys.iter().filter_map(|key| ConfigKey::parse(key).ok()).collect(),
+            keys: inheritable.filter_map(|key| ConfigKey::parse(key).ok()).collect(),
             recorded_at: Timestamp::default(),
             set,
         };

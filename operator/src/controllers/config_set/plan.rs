@@ -197,6 +197,7 @@ fn find_renewal(observed: &Observed, ownership: &Ownership, differing: &[String]
     let allowed = ownership
         .dropped
         .iter()
+        .filter(|key| observed.set.spec.prunes_key(key))
         .filter(|key| scope == RenewalScope::AnyKeys || stamped.contains(key));
     let wanted: BTreeSet<_> = allowed.collect();
     let is_added = |key: &String| wanted.contains(key) && !stamped.contains(key);
@@ -257,7 +258,8 @@ fn differing_keys(observed: &Observed, ownership: &Ownership) -> Vec<String> {
     let deletes: BTreeSet<_> = observed.deletes().iter().map(String::as_str).collect();
     let stays_deleted =
         |key: &str| deletes.contains(key) && !observed.is_listed_elsewhere(key) && !observed.is_recorded_elsewhere(key);
-    let is_pruned = |key: &str| observed.set.spec.prune && (ownership.dropped.contains(key) || stays_deleted(key));
+    let is_pruned =
+        |key: &str| observed.set.spec.prunes_key(key) && (ownership.dropped.contains(key) || stays_deleted(key));
 
     let mut differing: BTreeSet<_> = comparison.differing.iter().collect();
     if !observed.is_temporary() {

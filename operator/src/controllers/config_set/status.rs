@@ -404,7 +404,11 @@ fn conflict_condition(observed: &Observed) -> Option<ConditionSpec> {
 
 /// Names the keys that stay live although no set lists them.
 fn pruned_condition(observed: &Observed, ownership: &Ownership) -> Option<ConditionSpec> {
-    let dropped = format_list(ownership.dropped.iter().filter(|_| !observed.set.spec.prune).cloned());
+    let spared = ownership
+        .dropped
+        .iter()
+        .filter(|key| !observed.set.spec.prunes_key(key));
+    let dropped = format_list(spared.cloned());
     let mut causes =
         Vec::from_iter((!dropped.is_empty()).then(|| Reason::NotPruned.with(not_pruned_message(&dropped))));
     for (set, keys) in &ownership.abandoned {

@@ -12,7 +12,7 @@ use crate::cluster::Cluster;
 
 impl Repository {
     async fn sync_set(&self, set: &str, values: Value) {
-        self.apply(set, json!({"values": values, "prune": true})).await;
+        self.apply(set, json!({"values": values})).await;
     }
 
     /// Waits until `set` has a condition with the reason `wanted`.
@@ -150,8 +150,7 @@ async fn undone_deletion_is_requested_again_by_a_resubmit() {
     let cluster = Cluster::serving().await;
     let git = Repository::new(&cluster, "git".to_owned()).await;
     git.publish("top", json!({"db": 1, "debug": 1})).await;
-    git.apply("top", json!({"values": {"db": 1}, "prune": true, "undoWindow": "1h"}))
-        .await;
+    git.apply("top", json!({"values": {"db": 1}, "undoWindow": "1h"})).await;
     git.approve("top").await;
 
     let (published, _) = git.wait_for("top", "Published").await;

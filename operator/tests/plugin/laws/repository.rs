@@ -101,7 +101,8 @@ impl Repository {
         names.shuffle(rng);
         for name in names {
             match folder.sets.get(name) {
-                Some(values) => self.apply(name, json!({"values": values, "prune": folder.prune})).await,
+                Some(values) if folder.prune => self.apply(name, json!({"values": values})).await,
+                Some(values) => self.apply(name, json!({"values": values, "prune": false})).await,
                 None => self.sets.must_delete(&self.name(name)).await,
             }
         }

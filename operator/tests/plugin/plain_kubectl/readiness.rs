@@ -75,12 +75,12 @@ async fn dropped_key_is_named_until_a_renamed_set_prunes_it() {
         .await;
 
     let note = "still live, but not in the spec: debug. Set spec.prune to true";
-    assert_contains(&kubectl.sync(renamed, json!({"values": {"rate": 1}})), note);
+    kubectl.sync(renamed, json!({"values": {"rate": 1}, "prune": false}));
     kubectl.wait_reason(renamed, "Published").await;
     kubectl.wait_row(renamed, note).await;
     assert_eq!(kubectl.view("/teams/payments")["debug"], true);
 
-    kubectl.sync(renamed, json!({"values": {"rate": 1}, "prune": true}));
+    kubectl.sync(renamed, json!({"values": {"rate": 1}}));
     kubectl.approve_edit(renamed).await;
     assert_eq!(kubectl.view("/teams/payments"), json!({"rate": 1, "hotfix": "on"}));
     assert!(!kubectl.run("ada", &format!("get {renamed}")).contains("debug"));
@@ -90,7 +90,7 @@ async fn dropped_key_is_named_until_a_renamed_set_prunes_it() {
 async fn emptied_objects_and_a_past_schedule_are_published() {
     let cluster = Cluster::serving().await;
     let kubectl = Kubectl(cluster.terminal());
-    let spec = |values: Value| json!({"values": values, "prune": true, "publishAt": "2020-01-01T00:00:00Z"});
+    let spec = |values: Value| json!({"values": values, "publishAt": "2020-01-01T00:00:00Z"});
     let created = kubectl.sync(SHOP, spec(json!({"flags": {"x": true}, "nested": {"c": {"d": 1}}})));
     assert_contains(&created, "has passed, so this edit is published on approval");
     kubectl.approve_edit(SHOP).await;

@@ -9,7 +9,6 @@ spec:
   namespaceRef:
     name: payments
   reason: Connect to the payment provider
-  prune: true
   values:
     provider-url: https://pay.example.com
     provider-timeout: 30s

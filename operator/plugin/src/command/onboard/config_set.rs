@@ -148,7 +148,7 @@ pub(super) fn empty(input: &Input, state: &State, name: &str, notes: &mut Vec<St
     if !prune {
         notes.push(format!(
             "{} has keys that no ConfigSet lists, so {name} does not prune. Once it is Ready, check its column \
-             NOTE, and set spec.prune to true",
+             NOTE, and remove spec.prune",
             input.args.path
         ));
     }
@@ -157,7 +157,7 @@ pub(super) fn empty(input: &Input, state: &State, name: &str, notes: &mut Vec<St
         namespace_ref: NamespaceRef {
             name: input.name.clone(),
         },
-        prune,
+        prune: (!prune).then_some(false),
         ..ConfigSetSpec::default()
     };
     let mut set = ConfigSet::new(name, spec);

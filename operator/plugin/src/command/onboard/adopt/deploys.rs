@@ -118,8 +118,8 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
     }
 
     let is_empty = listed_values(&rest.spec)?.is_empty();
-    // With `prune`, removing the keys would request their deletion.
-    rest.spec.prune = false;
+    // Removing the keys must not request their deletion.
+    rest.spec.prune = Some(false);
     let write = if is_empty {
         plan.notes.push(format!(
             "deploys replace ConfigSet {name}, whose values stay. If it is in Git, put the ConfigMaps in its place"
@@ -129,7 +129,7 @@ pub(super) fn hand_over_keys(set: &ConfigSet, plan: &mut Plan) -> Result<Option<
     } else {
         plan.notes.push(format!(
             "the keys that deploys own leave ConfigSet {name}, and keep their values. Remove them from its manifest \
-             too, and turn its `prune` off, or it would request their deletion"
+             too, and set `prune: false`, or it would request their deletion"
         ));
         let operations = vec![
             add("/spec/values", &rest.spec.values),

@@ -45,7 +45,7 @@ fn keys_leave_the_config_set_unpruned_once_deploys_are_accepted() {
     objects.get("ConfigSet", "shop")["status"] = json!({});
     objects.write(objects.plan(ADOPT).cleanup);
     let spec = objects.state().config_set.expect("a ConfigSet").spec;
-    assert!(!spec.prune && spec.values.keys().eq(["files/app.yaml"]));
+    assert!(!spec.prunes() && spec.values.keys().eq(["files/app.yaml"]));
     assert_eq!(objects.adoption_step(), Step::Done);
 
     assert_eq!(targets(&objects.plan(ACCEPT).cleanup), ["configset/shop"]);

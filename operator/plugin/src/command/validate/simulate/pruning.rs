@@ -65,7 +65,7 @@ impl<'a> Simulation<'a> {
 
         for manifest in &target.writers {
             if let Content::Set(set) = &manifest.content
-                && let Some(keys) = dropped.get(manifest.id.name.as_str()).filter(|_| !set.spec.prune)
+                && let Some(keys) = dropped.get(manifest.id.name.as_str()).filter(|_| !set.spec.prunes())
             {
                 self.warn_after_change(manifest, &not_pruned_message(&show_keys(keys.join(", "))));
             }
