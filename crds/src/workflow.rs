@@ -235,12 +235,12 @@ pub enum RollbackMode {
     Reviewed,
 }
 
-/// Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
-/// Default: inherited, else `warn`.
+/// Which warnings block a change. `warn`: none. `deny`: invalid files, changed types and unrenderable keys.
+/// Default: inherited, else those that break a file that parses, or a format that is in use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum WarningMode {
-    /// Warnings are shown to submitters and reviewers.
+    /// Warnings are only shown to submitters and reviewers.
     Warn,
     /// A change that has a warning is rejected.
     Deny,

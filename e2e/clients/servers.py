@@ -85,6 +85,14 @@ class Node:
         scope = {"namespace": f"/{name}", "readOnly": True}
         return self.post("/keys", {"name": f"{name}/reader", "environment": "test", "scope": scope})["key"]
 
+    def allow_breaks(self, namespace: str) -> None:
+        """Sets `workflow.warnings: warn`, which another user must approve."""
+        api = Server(self.address, {"Authorization": f"Bearer {self.author}", "Content-Type": "application/json"})
+        body = {"workflow": {"requireApproval": True, "minApprovers": 1, "warnings": "warn"}}
+        status, _, reply = api.request("PUT", f"/api/v1/namespaces{namespace}:workflow", json.dumps(body).encode())
+        assert status == 202, (status, reply)
+        self.approve(json.loads(api.request("GET", f"/api/v1/publish-requests/{json.loads(reply)['requestId']}")[2]))
+
     def publish(self, namespace: str, values: dict, field: str = "value") -> None:
         """Submits a change set as one user, and approves it as another."""
         changes = [{"key": key, field: value} for key, value in values.items()]

@@ -17,6 +17,8 @@ class Clients(unittest.TestCase):
             node.publish("/shop", {"city": "Zürich", "burst": 0, "limit": 0, "pool": {"size": 5}})
             node.publish("/shop", {"password": "keyvault://shop/db"}, "secretRef")
             node.publish("/shop", {"db¦url": "nested", "db¦size": 10, "mq¦size": 10})
+            # `mq:size` and `mq¦size` have the same dotenv name.
+            node.allow_breaks("/shop/orders")
             node.publish("/shop/orders", {"db.size": 7, "mq:size": 7})
             # These put `burst` and `limit` on different Azure pages.
             for batch in range(11):

@@ -160,6 +160,7 @@ impl ProblemType {
             Rejection::BelowFloor { .. }
             | Rejection::ValidationFailed { .. }
             | Rejection::WarningsDenied { .. }
+            | Rejection::BreaksReaders { .. }
             | Rejection::PlainSecretInObject { .. }
             | Rejection::NotSealed { .. } => Self::ValidationFailed,
             Rejection::IdempotencyKeyReused => Self::IdempotencyKeyReused,
@@ -222,7 +223,7 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub secret_keys: Vec<ConfigKey>,
-    /// The warnings that caused the rejection under `workflow.warnings: deny`.
+    /// The warnings that caused the rejection: those that break readers, or that `workflow.warnings: deny` refuses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Warning>,
     /// The files that keep a revert from being merged. Send them back as `resolved`, without the conflict markers.
@@ -281,7 +282,7 @@ impl Problem {
                 problem.violations.push(violation);
             }
         }
-        if let Rejection::WarningsDenied { warnings } = &rejection {
+        if let Rejection::WarningsDenied { warnings } | Rejection::BreaksReaders { warnings } = &rejection {
             problem.warnings.clone_from(warnings);
         }
         problem.rejection = Some(Box::new(rejection));

@@ -34,7 +34,8 @@ pub struct Verdict {
     /// The schemas' rules for each key of a change set that has any. Used instead of `rules`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub key_rules: BTreeMap<ConfigKey, KeyRules>,
-    /// The change's warnings. The leader collects them only if `workflow.warnings` is `deny`; otherwise `None`.
+    /// The warnings that refuse the change. Under `workflow.warnings: deny`, the leader always lists them. Without that
+    /// setting, it lists those that break readers, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warnings: Option<Vec<Warning>>,
     /// The validated effective views. Set from cluster version 3 on, unless the result depends only on the namespace's

@@ -109,6 +109,8 @@ pub struct Validator {
     is_inline: bool,
     /// False on an async worker thread: compiling a schema or waiting for memory then fails with `TakesLong` too.
     may_block: bool,
+    /// False offline, for values that may be published already.
+    refuses_breaks: bool,
     limits: CacheLimits,
     active_schemas: Arc<RwLock<ActiveSchemaCache>>,
     summaries: Arc<BindingSummaries>,
@@ -122,6 +124,7 @@ impl Validator {
             schemas: Arc::new(SchemaCache::with_memory_limit(limits.schema_bytes)),
             is_inline: false,
             may_block: true,
+            refuses_breaks: true,
             limits,
             active_schemas: Arc::new(RwLock::new(ActiveSchemaCache::new(limits.schema_bytes / 4))),
             summaries: Arc::default(),
@@ -368,7 +371,7 @@ impl Validator {
         Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
     }
 
-    /// Returns the verdict on publishing `edit`, including warnings if `workflow.warnings` is `deny`. `actor` is the
+    /// Returns the verdict on publishing `edit`, including the warnings that refuse it. `actor` is the
     /// HTTP caller, if any; violations name only the descendants that this caller may read.
     fn validate_write<V: Snapshot>(
         &self,

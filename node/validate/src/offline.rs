@@ -2,7 +2,7 @@
 //!
 //! Each change passes the nodes' validation and state machine, and is then published as if its author had the needed
 //! role and all reviews had been given. Nothing waits for a schedule, freeze or rollout. The [`Rejection`] of a refused
-//! change has its schema violations, or its warnings under `workflow.warnings: deny`.
+//! change has its schema violations, or the warnings that refuse it.
 //!
 //! Store schemas first, then declare all namespaces, then submit values, each with ancestors before descendants. In
 //! that order the cost is linear: as on a node, the first change of values after a declaration reads all bindings.
@@ -125,6 +125,12 @@ impl Cluster {
     /// The published state, to be read through `StateView` and `Snapshot`. Its values are not masked.
     pub const fn state(&self) -> &MemoryState {
         &self.state
+    }
+
+    /// Sets whether a change that breaks readers is refused, as it is at first. Turn that off for values that may be
+    /// published already: what is broken today is no break.
+    pub const fn set_refuses_breaks(&mut self, refuses_breaks: bool) {
+        self.validator.refuses_breaks = refuses_breaks;
     }
 
     /// Stores the canonical JSON `text` as exactly the revision `reference`, whether or not the earlier ones exist. Store

@@ -1,17 +1,20 @@
-//! Computes the warnings about a change. They are shown with its request, and added to the verdict if
-//! `workflow.warnings` is `deny`.
+//! Computes the warnings about a change. They are shown with its request, and those that refuse it are added to the
+//! verdict.
 //!
 //! `cost` rules out each warning for the simplest requests, so a new one needs a condition there too.
 //!
 //! There are two kinds. *Blocking* warnings, about a change of type, invalid syntax or a key that cannot be rendered,
-//! are the only ones that `deny` refuses. All others only inform reviewers.
+//! are the only ones that `workflow.warnings: deny` refuses. All others only inform reviewers. Without that setting,
+//! only *breaks* are refused: the blocking warnings about a file that parses today, or a format that is in use.
 //!
 //! A new value is compared with the *last good* value, which ignores temporary and failed changes. `Baseline` finds it,
 //! and a key has a *stack* there only while it has a temporary change or one in a rollout. `Gate` tells which values
 //! are secret. An `Effect` has each key's origin before and after the change, in the namespace and its descendants.
 
 mod advisory;
+mod breaks;
 mod cost;
+mod dotenv_view;
 mod failures;
 mod folders;
 mod lists;
@@ -27,10 +30,11 @@ mod unsettled;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use confman_core::cluster_version::Feature;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::effective_workflow;
+use confman_core::namespace::{WarningMode, effective_workflow};
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
 use confman_core::request_names::{ById, RequestNames};
 use confman_core::snapshot::{Snapshot, lineage};
@@ -44,7 +48,7 @@ pub use self::rendering::projection_layout;
 pub use self::standby::{standby_warnings_for_deploy, standby_warnings_for_final, standby_warnings_for_settings};
 pub use self::switch::Switch;
 use super::baseline::Baseline;
-use super::relations::Intent;
+use super::relations::{Delivery, Intent};
 use super::{Gate, MayRead, ValidationError, Validator};
 
 /// Maximum namespaces or outputs that a message names; the rest are counted.
@@ -56,6 +60,22 @@ struct WrittenValue<'a> {
     value: Cow<'a, ConfigValue>,
     /// Whether the value is a secret, which messages must not quote and projections omit.
     is_hidden: bool,
+}
+
+/// Which of the blocking warnings to find.
+#[derive(Clone, Copy)]
+struct Scope {
+    /// Adds the warnings about text that common parsers refuse or misread, and about what a merge has left behind, such
+    /// as conflict markers.
+    checks_portability: bool,
+    only_breaks: bool,
+}
+
+impl Scope {
+    const ALL: Self = Self {
+        checks_portability: true,
+        only_breaks: false,
+    };
 }
 
 impl Validator {
@@ -117,7 +137,7 @@ impl Validator {
                 warnings.extend(failures::request_warnings(&mut baseline, request, may_read)?);
                 warnings.extend(folders::request_warnings(&gate, request, may_read)?);
                 warnings.extend(reads::request_warnings(view, request, effect, may_read));
-                warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read, true)?);
+                warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read, Scope::ALL)?);
                 self.advisory_warnings(view, request, &edit, effect, may_read, &warnings)
             }
             (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
@@ -142,7 +162,7 @@ impl Validator {
         Ok(truncate_warnings(warnings))
     }
 
-    /// Adds the warnings about `edit` to `verdict`, if `workflow.warnings` is `deny`.
+    /// Adds the warnings that refuse `edit` to `verdict`. Which ones do depends on `workflow.warnings`.
     pub(super) fn add_warnings<V: Snapshot>(
         &self,
         view: &V,
@@ -155,8 +175,19 @@ impl Validator {
         let Edit::Values(values) = edit else {
             return Ok(());
         };
-        if !denies_warnings(view, namespace) {
-            return Ok(());
+        let only_breaks = match warning_mode(view, namespace) {
+            Some(WarningMode::Warn) => return Ok(()),
+            Some(WarningMode::Deny) => false,
+            None => true,
+        };
+        if only_breaks {
+            let is_checked = self.refuses_breaks && view.has(Feature::RefusedBreaks)?;
+            if !is_checked
+                || intent.delivery == Delivery::Activation
+                || !self.may_break_readers(view, namespace, values)?
+            {
+                return Ok(());
+            }
         }
         // Finding the warnings can be slow, so the caller must repeat this with the full validator.
         if self.is_inline {
@@ -166,12 +197,22 @@ impl Validator {
             return Ok(());
         };
 
-        let verdict = verdict.get_or_insert_default();
         let gate = Gate::new(view, self);
         let mut baseline = Baseline::new(&gate, effect.own_view().path())?;
         // A file may have had such text since before this rule, which must not hold up an urgent fix or an activation.
-        let checks_portability = intent.is_ordinary();
-        let warnings = self.blocking_warnings(&mut baseline, edit, &effect, may_read, checks_portability)?;
+        let scope = Scope {
+            checks_portability: intent.is_ordinary(),
+            only_breaks,
+        };
+        let warnings = self.blocking_warnings(&mut baseline, edit, &effect, may_read, scope)?;
+        if only_breaks {
+            let found = breaks::without_ways_back(view, namespace, values, warnings)?;
+            if !found.is_empty() {
+                verdict.get_or_insert_default().warnings = Some(truncate_warnings(found));
+            }
+            return Ok(());
+        }
+        let verdict = verdict.get_or_insert_default();
         verdict.warnings = Some(truncate_warnings(warnings));
 
         // Record what the warnings depend on: a new key was compared with the other keys' names, an existing one with
@@ -186,18 +227,16 @@ impl Validator {
         Ok(())
     }
 
-    /// Returns the warnings that block a change under `workflow.warnings: deny`.
+    /// Returns the blocking warnings within `scope`.
     ///
     /// A value that returns to the last good one, or repeats the namespace's own old value, has none.
-    /// `checks_portability` adds the warnings about text that common parsers refuse or misread, and about what a merge
-    /// has left behind, such as conflict markers.
     fn blocking_warnings<V: Snapshot>(
         &self,
         baseline: &mut Baseline<'_, V>,
         edit: &Edit<'_>,
         effect: &Effect,
         may_read: MayRead<'_>,
-        checks_portability: bool,
+        scope: Scope,
     ) -> Result<Vec<Warning>, V::Error> {
         let (Edit::Values(values), namespace) = (edit, effect.own_view().path()) else {
             return Ok(Vec::new());
@@ -229,12 +268,13 @@ impl Validator {
             let old = before
                 .as_ref()
                 .and_then(|it| ComparedValue::from_version(it, namespace));
+            let typed = old.filter(|_| !scope.only_breaks);
 
             // A deletion can reveal an inherited value of another type.
             let Some(value) = value else {
                 let after = stored(change.and_then(KeyEffect::after))?;
                 let is_hidden = is_secret || gate.has_secrets(&after);
-                let sides = old.zip(after.as_ref().and_then(|it| ComparedValue::from_version(it, namespace)));
+                let sides = typed.zip(after.as_ref().and_then(|it| ComparedValue::from_version(it, namespace)));
                 warnings.extend(sides.and_then(|(old, new)| type_change_warning(key, old, new, is_hidden)));
                 deleted.push(key);
                 continue;
@@ -248,35 +288,40 @@ impl Validator {
                 is_hidden: value.protection().is_some() || rules.is_none_or(|rules| rules.is_masked()),
             };
 
-            if let Some(old) = old {
-                // The value is unchanged. One that equals an inherited value is still checked, as a new override.
-                if old.origin.is_none()
-                    && has_same_content(&self.host.decrypt_or_original(namespace, key, old.value), &put.value)
-                {
-                    continue;
-                }
-                let new = ComparedValue {
-                    value: &put.value,
-                    origin: None,
-                };
-                warnings.extend(type_change_warning(key, old, new, is_secret || put.is_hidden));
+            let old_value = old.map(|old| {
+                self.host
+                    .decrypt_or_original(old.origin.unwrap_or(namespace), key, old.value)
+            });
+            // The value is unchanged. One that equals an inherited value is still checked, as a new override.
+            if old.is_some_and(|old| old.origin.is_none())
+                && old_value
+                    .as_deref()
+                    .is_some_and(|old| has_same_content(old, &put.value))
+            {
+                continue;
             }
 
-            let schemas = active.as_ref().map(|found| &found.schema_set);
             let is_hidden = is_secret || put.is_hidden;
-            let mut invalid = syntax::invalid_syntax_warning(&put, schemas, checks_portability, is_hidden);
-            if invalid.is_none() && checks_portability {
-                let old = old.map(|old| {
-                    self.host
-                        .decrypt_or_original(old.origin.unwrap_or(namespace), key, old.value)
-                });
-                invalid = syntax::merge_remains_warning(&put, old.as_deref(), is_hidden);
-            }
+            let new = ComparedValue {
+                value: &put.value,
+                origin: None,
+            };
+            warnings.extend(typed.and_then(|old| type_change_warning(key, old, new, is_hidden)));
+
+            let (old, checks_portability) = (old_value.as_deref(), scope.checks_portability);
+            let invalid = if scope.only_breaks {
+                old.and_then(|old| syntax::broken_file_warning(&put, old, checks_portability, is_hidden))
+            } else {
+                let schemas = active.as_ref().map(|found| &found.schema_set);
+                let remains = || syntax::merge_remains_warning(&put, old, is_hidden).filter(|_| checks_portability);
+                syntax::invalid_syntax_warning(&put, schemas, checks_portability, is_hidden).or_else(remains)
+            };
             warnings.extend(invalid);
             puts.push(put);
         }
 
-        warnings.extend(rendering::render_warnings(view, effect, &puts, &deleted, may_read)?);
+        let unrenderable = rendering::render_warnings(view, effect, &puts, &deleted, may_read, scope.only_breaks)?;
+        warnings.extend(unrenderable);
         Ok(warnings)
     }
 
@@ -302,12 +347,12 @@ impl Validator {
     }
 }
 
-fn denies_warnings<V: Snapshot>(view: &V, namespace: &NamespacePath) -> bool {
+fn warning_mode<V: Snapshot>(view: &V, namespace: &NamespacePath) -> Option<WarningMode> {
     let namespaces = view.namespaces();
     let lineage = namespace
         .self_and_ancestor_strs()
         .filter_map(|path| namespaces.get(path));
-    effective_workflow(lineage.map(AsRef::as_ref)).denies_warnings()
+    effective_workflow(lineage.map(AsRef::as_ref)).warnings
 }
 
 /// Joins the first few distinct `names`, followed by a count of the rest.

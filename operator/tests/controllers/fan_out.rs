@@ -87,7 +87,8 @@ async fn create_tree(world: &World, proxy: &Proxy) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn inherited_publish_writes_each_config_map_once_without_blocking_others() {
-    let mut world = World::bootstrapped(1, json!({})).await;
+    let lenient = json!({"defaults": {"workflow": {"warnings": "warn"}}});
+    let mut world = World::bootstrapped(1, lenient).await;
     let proxy = world.restart_operator_behind(ProxyMode::Passthrough, "counted").await;
     create_tree(&world, &proxy).await;
     // This follows the children's creation in the change stream, so their reconciles are over afterwards.

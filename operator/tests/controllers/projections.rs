@@ -81,7 +81,8 @@ async fn config_map_keeps_updating_while_namespace_edit_is_rejected() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unrenderable_key_warns_without_blocking_others() {
-    let world = World::bootstrapped(1, json!({})).await;
+    let lenient = json!({"defaults": {"workflow": {"warnings": "warn"}}});
+    let world = World::bootstrapped(1, lenient).await;
     let projections = json!({"projections": [{"configMapName": "shell", "format": "dotenv"},
         {"configMapName": "docker", "format": "dotenv", "dialect": "docker", "fileName": ".env"},
         {"configMapName": "java", "format": "properties", "fileName": "application.properties"}]});

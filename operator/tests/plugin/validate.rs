@@ -268,6 +268,23 @@ fn schemas_outside_the_namespace_are_used_or_reported_as_unknown() {
 }
 
 #[test]
+fn break_is_an_error_only_against_a_base_that_works() {
+    let checkout = Checkout::new();
+    let projected = namespace(
+        "/shop",
+        json!({"projections": [{"configMapName": "env", "format": "dotenv"}]}),
+    );
+    for (file, text) in [("good.yaml", "{}"), ("bad.yaml", "{")] {
+        let spec = json!({"namespaceRef": {"name": "shop"}, "values": {"UID": "1", "a.json": text}});
+        checkout.write(file, object("ConfigSet", "app", &spec) + &projected);
+    }
+    checkout.check("-f bad.yaml", 0, &["not valid JSON"]);
+    let parts = ["not valid JSON", "workflow.warnings: warn"];
+    checkout.check("-f bad.yaml --base good.yaml", 3, &parts);
+    checkout.check("-f good.yaml --base bad.yaml", 0, &[]);
+}
+
+#[test]
 fn requests_follow_the_cluster_defaults_and_are_immutable() {
     let checkout = Checkout::new();
     let cluster = json!({"rootAdmins": ["group:admins"], "defaults": {"workflow": {"warnings": "deny"}}});

@@ -76,6 +76,10 @@ impl Refusal {
                 let each = warnings.iter().map(|it| stored_text::warning(&it.code, &it.key));
                 stored_text::warnings_denied(&StoredText::list(each))
             }
+            Rejection::BreaksReaders { warnings } => {
+                let each = warnings.iter().map(|it| stored_text::warning(&it.code, &it.key));
+                stored_text::breaks_readers(&StoredText::list(each))
+            }
             Rejection::FinalKey { key, ancestor } => stored_text::key_is_final(key, ancestor),
             Rejection::NotSealed { key, .. } => stored_text::key_became_secret(key),
             Rejection::NameTaken { path } => stored_text::path_became_namespace(path),

@@ -5,9 +5,10 @@
 
 use std::sync::LazyLock;
 
+use crate::cluster_version::Feature;
 use crate::effect::Effect;
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::{effective_workflow, iter_lineage, schema_lineage};
+use crate::namespace::{WarningMode, effective_workflow, iter_lineage, schema_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::schema::KeyRules;
@@ -119,18 +120,23 @@ pub(super) fn check_violations(verdict: Option<&Verdict>) -> Result<(), Rejectio
     }
 }
 
-/// Rejects warnings if the workflow denies them.
-pub(super) fn check_warnings(lineage: &Lineage, verdict: Option<&Verdict>) -> Result<(), Rejection> {
-    if !effective_workflow(iter_lineage(lineage)).denies_warnings() {
-        return Ok(());
-    }
-    match verdict.and_then(|verdict| verdict.warnings.as_deref()) {
+/// Rejects the warnings of `verdict`, unless the workflow allows them.
+pub(super) fn check_warnings<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    verdict: Option<&Verdict>,
+) -> Result<(), Rejection> {
+    let found = verdict.and_then(|verdict| verdict.warnings.clone());
+    match (effective_workflow(iter_lineage(lineage)).warnings, found) {
         // The leader validated under an earlier workflow, and did not collect warnings.
-        None => Err(Rejection::VerdictOutdated),
-        Some([]) => Ok(()),
-        Some(warnings) => Err(Rejection::WarningsDenied {
-            warnings: warnings.to_vec(),
-        }),
+        (Some(WarningMode::Deny), None) => Err(Rejection::VerdictOutdated),
+        (Some(WarningMode::Deny), Some(warnings)) if !warnings.is_empty() => {
+            Err(Rejection::WarningsDenied { warnings })
+        }
+        (None, Some(warnings)) if !warnings.is_empty() && context.has(Feature::RefusedBreaks) => {
+            Err(Rejection::BreaksReaders { warnings })
+        }
+        _ => Ok(()),
     }
 }
 

@@ -27,7 +27,7 @@ pub struct Workflow {
     /// Maximum keys that one request may change. Default: only the global limit applies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_keys_per_request: Option<u16>,
-    /// Whether warnings block a change. Default: they are only shown.
+    /// Whether warnings block a change. Default: only those that break readers do, from cluster version 10.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warnings: Option<WarningMode>,
     /// The undo window for requests that set none. Default: that of the nearest ancestor that has one, or else no undo.
@@ -73,7 +73,7 @@ impl OmittedFields {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WarningMode {
-    /// Warnings are shown to the requester and the reviewers.
+    /// Warnings are only shown to the requester and the reviewers, even if the change breaks readers.
     Warn,
     /// A change with warnings is rejected.
     Deny,
@@ -243,7 +243,7 @@ impl Workflow {
             .filter(|it| self.auto_undo == Some(true) && *it > Period::ZERO)
     }
 
-    pub fn denies_warnings(self) -> bool {
+    pub(crate) fn denies_warnings(self) -> bool {
         self.warnings == Some(WarningMode::Deny)
     }
 

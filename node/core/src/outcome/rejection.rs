@@ -204,6 +204,12 @@ pub enum Rejection {
     ValidationFailed { violations: Vec<Violation> },
     #[error("workflow.warnings is deny: {}", Warning::summarize(warnings))]
     WarningsDenied { warnings: Vec<Warning> },
+    /// The change breaks a file that parses or a format that is in use, and `workflow.warnings` is not set.
+    #[error(
+        "the change would break readers: {}. Correct it, or allow such changes with workflow.warnings: warn",
+        Warning::summarize(warnings)
+    )]
+    BreaksReaders { warnings: Vec<Warning> },
     /// The state that the leader validated has changed since. The leader validates again and retries.
     #[error("the namespace changed while its schema was evaluated; try again")]
     VerdictOutdated,

@@ -68,6 +68,7 @@ sentences! {
     rollback_becomes_instant() = "workflow.rollback becomes instant";
     rollback_may_be_instant_below() = "workflow.rollback may be instant below";
     warnings_allowed() = "workflow.warnings becomes warn";
+    warnings_no_longer_denied() = "workflow.warnings is no longer deny";
     max_undo_window_raised(window: Period) = "workflow.maxUndoWindow rises to {window}";
     protection_turned_off() = "workflow.protectInherited is turned off";
     auto_undo_shortened(window: Period) = "workflow.autoUndo ends after {window}";

@@ -18,6 +18,7 @@ sentences! {
     violates_schema(violations: &StoredText) = "it violates the schema: {violations}";
     violation(keyword: &str, pointer: &str) = "{keyword} at {pointer:?}";
     warnings_denied(warnings: &StoredText) = "workflow.warnings is deny: {warnings}";
+    breaks_readers(warnings: &StoredText) = "it would break readers: {warnings}";
     warning(code: &str, key: &ConfigKey) = "{code} for {key}";
     needs_admin() = "it needs the approval of an admin";
     needs_rule(rule: &impl Display) = "it needs {rule}";

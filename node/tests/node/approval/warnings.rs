@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::access::identity::cluster_with_admins;
 use crate::api::writing::DevNode;
-use crate::harness::bodies::changes;
+use crate::harness::bodies::{changes, request_path};
 use crate::harness::cluster::Cluster;
 use crate::harness::http::{ApiClient, HttpResponse};
 
@@ -33,6 +33,17 @@ impl Fixture {
         let schema = json!({"properties": {"secret.toml": {"x-confman-encrypted": true}}});
         let governance = json!({"schema": {"inline": schema.to_string()}, "workflow": workflow});
         self.ada.put("/namespaces/app", json!({"governance": governance})).await
+    }
+
+    /// Like `start`, with `workflow.warnings: warn`, which needs a second admin.
+    async fn allowing_breaks() -> Self {
+        let fixture = Self::start().await;
+        let pending = fixture.govern(json!({"warnings": "warn"})).await;
+        pending.assert_status(202);
+        let path = request_path(&json!({"id": pending.json()["requestId"]}));
+        let request = fixture.bob.get(&path).await.json();
+        fixture.approve(&request).await.assert_status(200);
+        fixture
     }
 
     /// Submits a change set of `values`, where null means deletion.
@@ -114,7 +125,7 @@ async fn syntax_and_type_warnings_never_reveal_secrets() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn simple_replacement_warns_like_its_dry_run() {
-    let fixture = Fixture::start().await;
+    let fixture = Fixture::allowing_breaks().await;
     let old = json!({"name": "a", "port": 80, "app.json": "{}", "motd": "a", "vault": "a"});
     fixture.publish("/app/eu", old).await;
     let clean = fixture.submit("", "/app/eu", json!({"name": "b"})).await;
@@ -134,7 +145,7 @@ async fn simple_replacement_warns_like_its_dry_run() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unrenderable_key_warns_and_spares_other_keys() {
-    let fixture = Fixture::start().await;
+    let fixture = Fixture::allowing_breaks().await;
     fixture
         .publish("/app", json!({"log.level": "info", "shop": "Corner Shop"}))
         .await;
@@ -214,7 +225,7 @@ async fn unrenderable_key_warns_and_spares_other_keys() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn older_key_keeps_variable_name_on_collision() {
-    let fixture = Fixture::start().await;
+    let fixture = Fixture::allowing_breaks().await;
     fixture.publish("/app/eu", json!({"db_host": "deleted"})).await;
     fixture.publish("/app/eu", json!({"db_host": null})).await;
     fixture.publish("/app", json!({"db.host": "first"})).await;
@@ -265,6 +276,43 @@ async fn deny_rejects_requests_dry_runs_rollbacks_and_approvals() {
         .await;
     fixture.publish("/app", json!({"port": "http"})).await;
     fixture.govern(json!({"warnings": "warn"})).await.assert_status(202);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn break_is_refused_at_submission_and_at_approval() {
+    let fixture = Fixture::start().await;
+    let values = json!({"app.json": "{}", "secret.toml": "a = 1"});
+    fixture.publish("/app", values).await;
+    let one = fixture.submit("", "/app", json!({"a.b": 1})).await;
+    let other = fixture.submit("", "/app", json!({"a-b": 1})).await;
+    fixture.approve(&one.json()).await.assert_status(200);
+    let secret = fixture.submit("", "/app", json!({"secret.toml": "sesame"})).await;
+    secret.assert_omits("sesame");
+    let planned = fixture.submit("?dryRun=true", "/app/eu", json!({"app.json": "{"}));
+    for (refused, code) in [
+        (fixture.approve(&other.json()).await, "NotRenderable"),
+        (planned.await, "InvalidSyntax"),
+        (secret, "InvalidSyntax"),
+    ] {
+        refused.assert_problem(ProblemType::ValidationFailed);
+        refused.assert_contains("workflow.warnings: warn");
+        assert_single_warning(&warnings(&refused), &[code]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn direct_write_cannot_break_a_file_but_a_rollback_can() {
+    let dev = DevNode::start().await;
+    for text in ["{{ template }}", "{}"] {
+        dev.api.put_text("/config/app.json", text).await.assert_status(200);
+    }
+    let refused = dev.api.put_text("/config/app.json", "{").await;
+    refused.assert_problem(ProblemType::ValidationFailed);
+    let body = json!({"toVersion": 1});
+    let rollback = dev.user("ada").post("/rollback/app.json", body).await;
+    rollback.assert_status(202);
+    let approved = dev.user("bob").decide(&rollback.json(), "approve").await;
+    assert_eq!(approved.json()["state"], "Published", "{}", approved.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,5 +1,7 @@
 //! Tests that an offline cluster applies the nodes' rules.
 
+mod breaks;
+
 use confman_core::access::Role;
 use confman_core::namespace::{Governance, SchemaBinding, WarningMode};
 use confman_core::publish_request::Operation;
@@ -38,6 +40,13 @@ fn with_workflow(workflow: Workflow) -> Governance {
         workflow: Some(workflow),
         ..Governance::inherited()
     }
+}
+
+fn allowing_breaks() -> Governance {
+    with_workflow(Workflow {
+        warnings: Some(WarningMode::Warn),
+        ..Workflow::REVIEWED
+    })
 }
 
 #[test]
@@ -280,7 +289,7 @@ fn new_key_with_other_separators_warns() {
         ("v1.10", "v11.0", 0),
     ] {
         let mut cluster = start("ada");
-        declare(&mut cluster, "a", Governance::inherited());
+        declare(&mut cluster, "a", allowing_breaks());
         put(&mut cluster, "a", existing, "1").expect("a valid value");
         let mut warnings = put(&mut cluster, "a", new, "1").expect("a valid value").warnings;
         warnings.retain(|warning| warning.code != Warning::SIMILAR_KEY);

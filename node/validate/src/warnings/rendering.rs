@@ -2,6 +2,10 @@
 //! in descendants that inherit from it.
 //!
 //! Only new problems are reported, so updating a key whose name is already invalid raises no warning.
+//!
+//! Such a problem is a *break* if it is new to a projection. No namespace declares that it is read as dotenv over HTTP,
+//! and files and Consul trees are ordinary values. So that view breaks only if it renders today, and a new key contests
+//! the name of an existing one.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -10,13 +14,14 @@ use confman_api::limits;
 use confman_api::projection::{ProjectionFormat, formats_label};
 use confman_core::effect::{Effect, KeyEffect, Origin, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::ConfigNamespace;
+use confman_core::namespace::{ConfigNamespace, WarningMode};
 use confman_core::snapshot::Snapshot;
 use confman_core::warning::Warning;
 use confman_formats::write::dotenv::Dialect;
 use confman_formats::write::{Layout, RenderError};
 
-use super::{MayRead, WrittenValue, common_prefix, summarise_names};
+use super::dotenv_view::{DOTENV_VIEW, renders_as_dotenv};
+use super::{MayRead, WrittenValue, common_prefix, summarise_names, warning_mode};
 
 /// Returns the key naming rules of a projection format, or `None` if the format can render any key.
 pub fn projection_layout(format: ProjectionFormat) -> Option<Layout> {
@@ -73,6 +78,9 @@ struct RenderCheck<'a, V> {
     namespace: &'a NamespacePath,
     puts: &'a [WrittenValue<'a>],
     deleted: &'a [&'a ConfigKey],
+    only_breaks: bool,
+    /// Whether each dotenv view with a contested name renders before the change.
+    rendering_views: BTreeMap<NamespacePath, bool>,
     /// Puts that create a key, grouped by the key's `alphanumeric_chars`.
     added: BTreeMap<String, Vec<&'a WrittenValue<'a>>>,
     /// Per namespace, the existing keys whose `alphanumeric_chars` match those of an added key.
@@ -89,6 +97,7 @@ pub(super) fn render_warnings<V: Snapshot>(
     puts: &[WrittenValue<'_>],
     deleted: &[&ConfigKey],
     may_read: MayRead<'_>,
+    only_breaks: bool,
 ) -> Result<Vec<Warning>, V::Error> {
     let namespace = effect.own_view().path();
     let mut checker = RenderCheck {
@@ -96,6 +105,8 @@ pub(super) fn render_warnings<V: Snapshot>(
         namespace,
         puts,
         deleted,
+        only_breaks,
+        rendering_views: BTreeMap::new(),
         added: BTreeMap::new(),
         similar: BTreeMap::new(),
         invalid: BTreeMap::new(),
@@ -112,6 +123,9 @@ pub(super) fn render_warnings<V: Snapshot>(
     }
 
     for view_effect in effect.views() {
+        if only_breaks && warning_mode(view, view_effect.path()) == Some(WarningMode::Warn) {
+            continue;
+        }
         let layers: Vec<_> = view_effect.layers().map(|layer| layer.path.clone()).collect();
         let depth = layers.len() - effect.own_view().layers().len();
         let is_readable = depth == 0 || may_read(view_effect.path());
@@ -141,6 +155,11 @@ pub(super) fn can_render_value(namespace: &ConfigNamespace, put: &WrittenValue<'
     rendered_formats(namespace).all(|(_, layout, _)| layout.check_value(put.key, &put.value).is_ok())
 }
 
+/// Returns the layouts of the projections of `namespace`.
+pub(super) fn projected_layouts(namespace: &ConfigNamespace) -> impl Iterator<Item = Layout> {
+    rendered_formats(namespace).filter_map(|(projection, layout, _)| projection.is_some().then_some(layout))
+}
+
 /// Returns the projections listed in the labels of `namespace`, plus its dotenv view, as (projection format, layout,
 /// whether inherited keys are included).
 fn rendered_formats(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<ProjectionFormat>, Layout, bool)> {
@@ -150,11 +169,11 @@ fn rendered_formats(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option
         let formats = names.filter_map(|name| ProjectionFormat::parse(name.trim()));
         formats.filter_map(move |format| Some((Some(format), projection_layout(format)?, is_effective)))
     });
-    projections.chain([(None, Layout::Dotenv(Dialect::Sh), true)])
+    projections.chain([(None, DOTENV_VIEW, true)])
 }
 
 /// Returns the ASCII letters and digits of `key`. Two keys can collide only if these are equal.
-fn alphanumeric_chars(key: &ConfigKey) -> String {
+pub(super) fn alphanumeric_chars(key: &ConfigKey) -> String {
     key.as_str().replace(|it: char| !it.is_ascii_alphanumeric(), "")
 }
 
@@ -174,8 +193,10 @@ impl<'a, V: Snapshot> RenderCheck<'a, V> {
         let layers = if is_repeat {
             output.descendant_layers
         } else {
-            self.check_names_and_values(output);
-            self.check_collisions_among_added(output);
+            if output.projection.is_some() || !self.only_breaks {
+                self.check_names_and_values(output)?;
+                self.check_collisions_among_added(output);
+            }
             output.layers
         };
         for layer in layers {
@@ -186,7 +207,7 @@ impl<'a, V: Snapshot> RenderCheck<'a, V> {
         Ok(())
     }
 
-    fn check_names_and_values(&mut self, output: &RenderedOutput<'_>) {
+    fn check_names_and_values(&mut self, output: &RenderedOutput<'_>) -> Result<(), V::Error> {
         let layout = output.layout;
         let invalid = self.invalid.entry(layout).or_insert_with(|| {
             let added = self.added.values().flatten();
@@ -197,10 +218,37 @@ impl<'a, V: Snapshot> RenderCheck<'a, V> {
         });
         for (put, error) in invalid.clone() {
             let is_value_error = matches!(error, RenderError::ZeroByte { .. } | RenderError::InvalidValue { .. });
-            if output.receives_value(put) && (is_value_error || output.lacks_key(put)) {
+            if output.receives_value(put)
+                && (output.lacks_key(put) || (is_value_error && self.reports_value(output, put.key)?))
+            {
                 self.record_problem(output, put, error.to_string());
             }
         }
+        Ok(())
+    }
+
+    /// Whether to report that `output` cannot hold the new value of an existing `key`. That is a break only if it holds
+    /// the old one.
+    fn reports_value(&self, output: &RenderedOutput<'_>, key: &ConfigKey) -> Result<bool, V::Error> {
+        let before = output.view.key(key).and_then(KeyEffect::before);
+        let Some(origin) = before.filter(|_| self.only_breaks) else {
+            return Ok(true);
+        };
+        let old = self.view.version(&origin.namespace, key, origin.version)?;
+        let old = old.and_then(|version| version.value);
+        let layout = output.layout;
+        Ok(layout.name_for_key(key).is_ok() && old.is_some_and(|old| layout.check_value(key, &old).is_ok()))
+    }
+
+    /// Whether to report a contested name in `output`. In the dotenv view, that is a break only if the view renders.
+    fn reports_collision(&mut self, output: &RenderedOutput<'_>) -> Result<bool, V::Error> {
+        if output.projection.is_some() || !self.only_breaks {
+            return Ok(true);
+        }
+        Ok(match self.rendering_views.entry(output.view.path().clone()) {
+            Entry::Occupied(known) => *known.get(),
+            Entry::Vacant(vacant) => *vacant.insert(renders_as_dotenv(self.view, output.layers)?),
+        })
     }
 
     fn check_collisions_among_added(&mut self, output: &RenderedOutput<'_>) {
@@ -239,7 +287,7 @@ impl<'a, V: Snapshot> RenderCheck<'a, V> {
         }
         for put in self.added.get(&alphanumeric_chars(other)).cloned().unwrap_or_default() {
             let collides = output.layout.name_for_key(put.key).is_ok_and(|own| own == name);
-            if collides && output.receives_value(put) && output.lacks_key(put) {
+            if collides && output.receives_value(put) && output.lacks_key(put) && self.reports_collision(output)? {
                 let problem = if output.is_readable || !output.descendant_layers.contains(layer) {
                     collision_message(other, put.key, &name)
                 } else {

@@ -11,17 +11,29 @@ use super::WrittenValue;
 use crate::large_work;
 
 const UNPORTABLE: &str = "common parsers refuse or misread the value";
+/// How much of a value's start can tell its format.
+const SNIFFED_BYTES: usize = 256;
 
 /// What is wrong with a value.
 struct Problem {
     summary: String,
     /// The line and cause, which are left out for a secret.
     detail: String,
+    /// The check gave up, so the value may be valid.
+    is_limit: bool,
 }
 
 impl Problem {
+    fn new(summary: &str, detail: String) -> Self {
+        Self {
+            summary: summary.to_owned(),
+            detail,
+            is_limit: false,
+        }
+    }
+
     fn into_warning(self, put: &WrittenValue<'_>, is_secret: bool) -> Warning {
-        let Self { summary, detail } = self;
+        let Self { summary, detail, .. } = self;
         let message = if is_secret {
             summary
         } else {
@@ -33,6 +45,35 @@ impl Problem {
 
 fn is_readable_file(value: &ConfigValue) -> bool {
     [ValueType::String, ValueType::Json, ValueType::Binary].contains(&value.value_type()) && !value.is_encrypted()
+}
+
+/// Returns whether the key's extension gives the value a format, without reading all of it.
+pub(super) fn has_file_format(put: &WrittenValue<'_>) -> bool {
+    let bytes = put.value.canonical_bytes();
+    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(SNIFFED_BYTES)]);
+    ContentType::from_file(put.key.as_str(), &start).is_some()
+}
+
+/// Finds what is known to keep a program from parsing the new value, although it could parse the `old` one.
+pub(super) fn broken_file_warning(
+    put: &WrittenValue<'_>,
+    old: &ConfigValue,
+    checks_portability: bool,
+    is_secret: bool,
+) -> Option<Warning> {
+    if !is_readable_file(&put.value) || !is_readable_file(old) {
+        return None;
+    }
+    let (name, new, old) = (put.key.as_str(), put.value.canonical_bytes(), old.canonical_bytes());
+    let find_new = |is_strict| {
+        let problem = check_by_extension(name, new, is_strict).filter(|problem| !problem.is_limit);
+        problem.filter(|_| check_by_extension(name, old, is_strict).is_none())
+    };
+    let mut problem = find_new(false);
+    if problem.is_none() && checks_portability {
+        problem = find_new(true).or_else(|| check_new_markers(new, old));
+    }
+    problem.map(|problem| problem.into_warning(put, is_secret))
 }
 
 pub(super) fn invalid_syntax_warning(
@@ -62,27 +103,23 @@ pub(super) fn merge_remains_warning(
     }
     let (name, new) = (put.key.as_str(), put.value.canonical_bytes());
     let old = old.map(ConfigValue::canonical_bytes).unwrap_or_default();
-    check_markers(new)
-        .filter(|_| check_markers(old).is_none())
+    check_new_markers(new, old)
         .or_else(|| check_repeats(name, new).filter(|_| check_repeats(name, old).is_none()))
         .map(|problem| problem.into_warning(put, is_secret))
 }
 
-fn check_markers(bytes: &[u8]) -> Option<Problem> {
-    find_conflict(bytes).map(|line| Problem {
-        summary: "the value has merge conflict markers".to_owned(),
-        detail: format!("line {line}: resolve the conflict, and remove its markers"),
-    })
+fn check_new_markers(new: &[u8], old: &[u8]) -> Option<Problem> {
+    let line = find_conflict(new).filter(|_| find_conflict(old).is_none())?;
+    let detail = format!("line {line}: resolve the conflict, and remove its markers");
+    Some(Problem::new("the value has merge conflict markers", detail))
 }
 
 fn check_repeats(name: &str, bytes: &[u8]) -> Option<Problem> {
     name.rsplit_once('.')
         .filter(|(_, extension)| extension.eq_ignore_ascii_case("properties"))?;
     let (first, second) = large_work::run(bytes.len(), || find_repeated_property(name, bytes))?;
-    Some(Problem {
-        summary: "the value has a key twice".to_owned(),
-        detail: format!("line {second} overrides line {first}; remove one of them"),
-    })
+    let detail = format!("line {second} overrides line {first}; remove one of them");
+    Some(Problem::new("the value has a key twice", detail))
 }
 
 /// Returns the first line that opens or closes a conflict. A line of `=` alone may underline a heading.
@@ -94,8 +131,7 @@ fn find_conflict(bytes: &[u8]) -> Option<usize> {
 
 fn check_by_schema(put: &WrittenValue<'_>, schemas: &SchemaSet) -> Option<Problem> {
     let detail = schemas.describe_unportable(put.key, &put.value)?;
-    let summary = UNPORTABLE.to_owned();
-    Some(Problem { summary, detail })
+    Some(Problem::new(UNPORTABLE, detail))
 }
 
 fn check_by_extension(name: &str, bytes: &[u8], checks_portability: bool) -> Option<Problem> {
@@ -104,8 +140,10 @@ fn check_by_extension(name: &str, bytes: &[u8], checks_portability: bool) -> Opt
     let text = decode(bytes, None).ok().map(|decoded| decoded.text);
     let content_type = ContentType::from_file(name, text.as_deref().unwrap_or_default())?;
     large_work::run(bytes.len(), || {
+        let mut is_limit = false;
         let (summary, error) = match text.as_deref().and_then(|text| check_file(name, text).err()) {
             Some(error) if error.is_limit() => {
+                is_limit = true;
                 ("the value exceeds a limit of the syntax check".to_owned(), error.into())
             }
             Some(error) => (
@@ -116,7 +154,11 @@ fn check_by_extension(name: &str, bytes: &[u8], checks_portability: bool) -> Opt
             None => (UNPORTABLE.to_owned(), find_unportable(content_type, bytes)?),
         };
         let detail = error.to_string();
-        Some(Problem { summary, detail })
+        Some(Problem {
+            summary,
+            detail,
+            is_limit,
+        })
     })
 }
 

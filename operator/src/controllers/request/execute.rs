@@ -133,7 +133,9 @@ fn record_response<T>(
     result: &mut RelayResult,
 ) -> Result<CommandResult<()>, Error> {
     result.violations.extend(schema_violations(&response));
-    if let Err(ClientError::Refused(Rejection::WarningsDenied { warnings }, _)) = &response {
+    if let Err(ClientError::Refused(rejection, _)) = &response
+        && let Rejection::WarningsDenied { warnings } | Rejection::BreaksReaders { warnings } = rejection
+    {
         result.warnings.clone_from(warnings);
     }
     Ok(classify_response(response, action)?.map(drop))

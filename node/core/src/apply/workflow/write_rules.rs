@@ -142,7 +142,7 @@ impl<'a> Write<'a> {
 
             Rule::CurrentVerdict => check_verdict_is_current(context, &self.target, self.verdict),
             Rule::Schemas => Ok(self.check_schemas()?),
-            Rule::Warnings => Ok(check_warnings(lineage, self.verdict)?),
+            Rule::Warnings => Ok(check_warnings(context, lineage, self.verdict)?),
             Rule::Encryption => Ok(self.check_encryption(keys)?),
 
             Rule::Freezes => Ok(self.check_freezes(context)?),

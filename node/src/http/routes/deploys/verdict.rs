@@ -25,6 +25,11 @@ pub(super) fn to_verdict(rejection: &Rejection) -> DeployVerdict {
                 .map(|warning| format!("{} has {}", warning.key, warning.code));
             refuse_listing("workflow.warnings is deny", listed)
         }
+        Rejection::BreaksReaders { warnings } => {
+            let listed: Vec<_> = warnings.iter().take(MAX_LISTED).map(describe_break).collect();
+            let way_out = "correct the manifest, or allow such changes with workflow.warnings: warn";
+            refused(format!("it would break readers: {}; {way_out}", listed.join(", ")))
+        }
         _ => refused(cause),
     }
 }
@@ -47,6 +52,14 @@ pub(super) fn refused(cause: String) -> DeployVerdict {
 fn refuse_listing(rule: &str, problems: impl Iterator<Item = String>) -> DeployVerdict {
     let problems = problems.take(MAX_LISTED).collect::<Vec<_>>().join(", ");
     refused(format!("{rule}: {problems}; correct the manifest"))
+}
+
+/// Leaves out the message, which can name other keys, and quote a line that was merged from the stored file.
+fn describe_break(warning: &Warning) -> String {
+    if warning.code == Warning::INVALID_SYNTAX {
+        return format!("{} would no longer parse", warning.key);
+    }
+    format!("a projection or the dotenv view cannot hold {}", warning.key)
 }
 
 /// Leaves out the message, which can quote another key's value. The message about a secret quotes none, and has the way

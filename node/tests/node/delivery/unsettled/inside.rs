@@ -170,6 +170,8 @@ async fn repeated_property_and_conflict_markers_are_invalid() {
 #[tokio::test(flavor = "multi_thread")]
 async fn key_that_differs_only_by_punctuation_warns() {
     let site = Site::new(json!({}), json!({})).await;
+    let lenient = json!({"workflow": {"warnings": "warn"}});
+    site.govern(PARENT, lenient).await.expect("it is approved");
     site.publish(PARENT, json!({"db.url": "a"})).await;
     // A key that collides in the dotenv view gets only the warning about that.
     for (key, code) in [("DB@URL", "OtherSpelling"), ("db@url", "NotRenderable")] {

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::client::{ClientError, KeyFilter};
 use confman_api::ids::NamespacePath;
-use confman_api::internal::{Operation, RequestSpec, RequestState};
+use confman_api::internal::{Operation, Rejection, RequestSpec, RequestState};
 use confman_api::publish_request::{ImpactView, KeyChange, PublishRequestView};
 use confman_api::review_rules::PullRequestSource;
 use confman_api::setting_name::to_shown;
@@ -410,10 +410,15 @@ fn rejection_reasons(error: &ClientError) -> Option<Vec<String>> {
         .violations
         .iter()
         .map(|it| format!("{}: {}", to_shown(&it.pointer), it.message));
+    let advice = if matches!(problem.rejection.as_deref(), Some(Rejection::BreaksReaders { .. })) {
+        "correct it, or set workflow.warnings: warn"
+    } else {
+        "workflow.warnings is deny"
+    };
     let denied = problem
         .warnings
         .iter()
-        .map(|it| format!("{}: {} (workflow.warnings is deny)", it.key.shown(), it.message));
+        .map(|it| format!("{}: {} ({advice})", it.key.shown(), it.message));
     let violations: Vec<_> = violations.chain(denied).collect();
     Some(if violations.is_empty() {
         vec![to_shown(&problem.detail).into_owned()]

@@ -196,6 +196,14 @@ impl Manifest {
                 }
                 return findings;
             }
+            Rejection::BreaksReaders { warnings } => {
+                let mut findings = Vec::new();
+                for warning in warnings {
+                    let message = format!("{} (correct it, or set workflow.warnings: warn)", warning.message);
+                    findings.push(self.at_key(Severity::Error, warning.key.as_str(), &message));
+                }
+                return findings;
+            }
             Rejection::PlainSecretInObject { key }
             | Rejection::NotSealed { key, .. }
             | Rejection::FinalKey { key, .. } => self.value_pointer(key.as_str()),

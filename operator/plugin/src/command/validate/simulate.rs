@@ -63,6 +63,7 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
         // `postponed` has the paths, such as `/shop/db`, that can be declared only after an ancestor's keys, such as
         // `db/host`.
         let postponed = simulation.declare_base_paths();
+        simulation.cluster.set_refuses_breaks(false);
         simulation.publish_base(postponed);
         for declared in &group.base {
             // These are the keys of `--final`, which descendants may not override.
@@ -73,6 +74,7 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
         let known = simulation.base_violations();
 
         // From here on, the head is applied on top of the base.
+        simulation.cluster.set_refuses_breaks(input.has_base);
         simulation.declare_namespaces();
         simulation.submit_values();
         simulation.check_views(&known);

@@ -242,9 +242,9 @@ pub(super) fn workflow_loosenings(
         min_approvers,
         rollback,
         max_keys_per_request,
+        warnings,
         // These are compared below, through methods that apply their defaults.
         publish: _,
-        warnings: _,
         default_undo_window: _,
         max_undo_window: _,
         protect_inherited: _,
@@ -271,7 +271,7 @@ pub(super) fn workflow_loosenings(
         is_automatic.then(stored_text::publishing_becomes_automatic),
         is_instant.then(stored_text::rollback_becomes_instant),
         is_unset.then(stored_text::rollback_may_be_instant_below),
-        (before.denies_warnings() && !after.denies_warnings()).then(stored_text::warnings_allowed),
+        warnings_loosening(before.warnings, warnings, cluster),
         (undo_window > before.effective_max_undo_window()).then(|| stored_text::max_undo_window_raised(undo_window)),
         cluster
             .may_end_protection(before, after)
@@ -282,6 +282,22 @@ pub(super) fn workflow_loosenings(
         }),
     ];
     looser.into_iter().flatten()
+}
+
+/// From cluster version 10, leaving `warnings` out refuses less than `deny`, and more than `warn`.
+fn warnings_loosening(
+    before: Option<WarningMode>,
+    after: Option<WarningMode>,
+    cluster: &ClusterRecord,
+) -> Option<StoredText> {
+    match (before, after) {
+        (Some(WarningMode::Deny), None) if cluster.has(Feature::RefusedBreaks) => {
+            Some(stored_text::warnings_no_longer_denied())
+        }
+        (Some(WarningMode::Deny), None | Some(WarningMode::Warn)) => Some(stored_text::warnings_allowed()),
+        (None, Some(WarningMode::Warn)) => cluster.has(Feature::RefusedBreaks).then(stored_text::warnings_allowed),
+        _ => None,
+    }
 }
 
 pub(super) fn channel_loosenings(before: Channels, after: Channels) -> impl Iterator<Item = StoredText> {

@@ -28,7 +28,7 @@ pub(super) enum Rule {
     CurrentVerdict,
     /// The verdict lists no schema violation.
     Schemas,
-    /// The verdict lists no warning that the workflow denies.
+    /// The verdict lists no warning that refuses the write.
     Warnings,
     /// A secret is encrypted, or has a keyed digest.
     Encryption,
