@@ -74,7 +74,7 @@ export function inheritedValue(field: WorkflowField, namespace: Namespace, paren
     minApprovers: workflow.minApprovers ?? 1,
     publish: workflow.publish ?? "automatic",
     rollback: workflow.rollback ?? "reviewed",
-    warnings: workflow.warnings ?? "warn",
+    warnings: workflow.warnings ?? "Refuse what breaks readers",
     protectInherited: effective.protectInherited,
     channels: openChannels(workflow.channels).join(" "),
     maxKeysPerRequest: workflow.maxKeysPerRequest ?? MAX_KEYS_PER_REQUEST,

@@ -15,6 +15,12 @@ import { Name, Visible } from "../../components/Visible";
 import { count } from "../../text";
 import { urls } from "../../urls";
 
+const WARNING_MODES: Record<string, string> = {
+  unset: "Refuse what breaks readers",
+  warn: "Shown to reviewers",
+  deny: "Refuse the request",
+};
+
 export function Policy({ namespace, ancestors }: { namespace: Namespace; ancestors: Namespace[] }): ReactNode {
   const { me } = useLogin();
   const { path, settings, managedBy, effective } = namespace;
@@ -68,7 +74,7 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
               ["Longest undo window", workflow?.maxUndoWindow],
               ["Automatic undo", workflow?.autoUndo && "On by default"],
               ["Keys per request", workflow?.maxKeysPerRequest],
-              ["Warnings", workflow && (workflow.warnings === "deny" ? "Refuse the request" : "Shown to reviewers")],
+              ["Warnings", workflow && WARNING_MODES[workflow.warnings ?? "unset"]],
               ["Requests through", channels.filter(Boolean).join(" and ")],
               ["Inheritance", path !== "/" && (inherit === false ? "Off" : "Values, roles and schemas")],
               [
