@@ -23,7 +23,8 @@ pub struct Projection {
     pub config_map_name: String,
     /// File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.
     pub format: ProjectionFormat,
-    /// Whether to include inherited values. Default: false.
+    /// Whether to include inherited values. A projection that accepts deploys cannot, and one from before 0.10 does not
+    /// until you set this. In `status.projections`, absent means false. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<bool>,
     /// Projects only the nested keys in this folder, without its name: `web/nginx.conf` becomes `nginx.conf`. Immutable.
@@ -54,6 +55,27 @@ pub struct Projection {
     /// `docs/reference/deploys.md`. Turning it on loosens governance. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accept_deploys: Option<bool>,
+}
+
+impl crate::ConfigNamespace {
+    /// Whether `projection`, of this object's spec, includes inherited values.
+    pub fn is_effective(&self, projection: &Projection) -> bool {
+        // The status spells out the default, so a projection that lacks it there was accepted without inherited values.
+        let mut accepted = self.status.iter().flat_map(|status| &status.projections);
+        let has_own_view = |it: &Projection| it.config_map_name == projection.config_map_name && it.effective.is_none();
+        projection
+            .effective
+            .unwrap_or_else(|| projection.accept_deploys != Some(true) && !accepted.any(has_own_view))
+    }
+
+    /// The projections of the spec as the status lists them, with `effective: true` wherever that is the default.
+    pub fn resolved_projections(&self) -> Vec<Projection> {
+        let resolve = |projection: &Projection| Projection {
+            effective: projection.effective.or(self.is_effective(projection).then_some(true)),
+            ..projection.clone()
+        };
+        self.spec.projections.iter().map(resolve).collect()
+    }
 }
 
 /// The parser that a `dotenv` file is quoted for: `sh` (a POSIX shell), `docker` (Docker and kustomize) or `node`

@@ -7,6 +7,7 @@
 mod cut_off;
 pub mod extract;
 mod first_read;
+mod first_values;
 mod floor;
 mod gauges;
 pub(crate) mod middleware;

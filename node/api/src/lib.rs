@@ -82,8 +82,9 @@ pub mod yaml;
 
 // Re-exported so that the operator and admission canonicalize and sign exactly as the state machine does.
 pub use confman_core::{
-    access, base64_bytes, canonical_json, cluster_version, config_set, digest, ids, json, login, loosening, namespace,
-    ownership, principal, review_rules, rollout_settings, schema_text, setting_name, stamp, text, value, warning,
+    access, base64_bytes, canonical_json, cluster_version, config_set, digest, first_values, ids, json, login,
+    loosening, namespace, ownership, principal, review_rules, rollout_settings, schema_text, setting_name, stamp, text,
+    value, warning,
 };
 // Re-exported so that every binary formats error chains in the same way.
 pub use confman_core::causes;

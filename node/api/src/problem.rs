@@ -100,6 +100,8 @@ problem_types! {
     HeaderTooLarge = "header-too-large", 431, "The header is too large";
     /// An internal error of the node.
     Internal = "internal", 500, "Internal server error";
+    /// A new namespace lacks some of the values that its `ConfigSet`s and those of its ancestors list.
+    AwaitingValues = "awaiting-values", 503, "The first values are not published yet";
     /// The signing keys of the token's issuer cannot be fetched right now; the token may be valid.
     IssuerUnavailable = "issuer-unavailable", 503, "The issuer of the token cannot be reached";
     /// No leader was available before the request's deadline; nothing was written.

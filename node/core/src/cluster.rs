@@ -60,6 +60,9 @@ pub struct ClusterRecord {
     /// Log index at which an upgraded cluster got [`Feature::UnsettledChanges`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layers_since: Option<u64>,
+    /// Log index at which an upgraded cluster got [`Feature::MergedKeys`], which can change any view.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub merged_since: Option<u64>,
     #[serde(default, skip_serializing_if = "TimeResets::is_unused")]
     pub time_resets: TimeResets,
     /// The namespaces that inherited accepted deploys when a cluster from before version 3 got

@@ -144,8 +144,6 @@ pub enum Feature {
     /// Retention that is set or edited removes every copy of a value. A new namespace needs approval for it only if there
     /// is history to remove.
     RetainedCopies,
-    /// A view is not served until the first values that it expects are published.
-    FirstValues,
     /// An object and the keys below it merge, a contested name goes by precedence rather than age, and a change cannot
     /// create a collision that does not merge.
     MergedKeys,
@@ -219,7 +217,6 @@ impl Feature {
             | Self::EndedGrants
             | Self::OnlyPeopleApprove
             | Self::RetainedCopies
-            | Self::FirstValues
             | Self::MergedKeys
             | Self::RefusedBreaks
             | Self::SpeltChecks => 10,

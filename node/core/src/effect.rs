@@ -9,6 +9,7 @@ mod approver_rules;
 mod compute;
 mod fingerprint;
 pub(crate) mod instant_rollback;
+mod precedence;
 mod protection;
 mod request;
 mod shields;
@@ -98,7 +99,7 @@ pub struct KeyEffect {
     key: ConfigKey,
     before: Option<EffectiveValue>,
     after: Option<EffectiveValue>,
-    /// True if the new value differs from one beneath the key's unsettled changes.
+    /// True if the new value differs from one beneath the key's unsettled changes, or may win or lose a contested place.
     differs_beneath: bool,
 }
 

@@ -227,6 +227,12 @@ impl ConfigKey {
         nested::to_shown(&self.0)
     }
 
+    /// The folders of a nested key, outermost first: `db` and `db¦pool` for `db¦pool¦size`.
+    pub fn folders(&self) -> impl Iterator<Item = &str> {
+        let (key, separator) = (self.as_str(), crate::setting_name::FOLDER_SEPARATOR);
+        key.match_indices(separator).filter_map(|(end, _)| key.get(..end))
+    }
+
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -29,6 +29,7 @@ pub mod effect;
 pub mod effective;
 pub mod entry;
 mod erasure;
+pub mod first_values;
 pub mod folder_owner;
 pub mod hold;
 pub mod idempotency;

@@ -12,20 +12,21 @@ use confman_core::ids::NamespacePath;
 use http::header::IF_NONE_MATCH;
 use tokio::time::timeout_at;
 
-use super::App;
 use super::extract::context::RequestContext;
 use super::served::{Application, Served};
+use super::{App, first_values};
 use crate::time::now;
 
 /// Waits until the stage selects the caller, the stage needs no more pods, or the time is up. `served` is the caller's
 /// current view of `namespace`. Returns `true` after a wait. The handler must then start again, since roles and values
-/// may have changed.
+/// may have changed. Fails if the view still awaits its first values.
 pub(super) async fn wait(
     app: &App,
     ctx: &RequestContext,
     namespace: &NamespacePath,
     served: &Served,
 ) -> Result<bool, Problem> {
+    first_values::require(app, ctx, namespace)?;
     match served.awaiting_rollout() {
         // Boxed, so that other reads keep a small future.
         Some(owner) => Box::pin(wait_if_new(app, ctx, namespace, owner)).await,

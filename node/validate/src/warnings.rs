@@ -13,6 +13,7 @@
 
 mod advisory;
 mod breaks;
+mod collisions;
 mod cost;
 mod dotenv_view;
 mod failures;
@@ -322,6 +323,9 @@ impl Validator {
 
         let unrenderable = rendering::render_warnings(view, effect, &puts, &deleted, may_read, scope.only_breaks)?;
         warnings.extend(unrenderable);
+        if view.has(Feature::MergedKeys)? {
+            warnings.extend(self.collision_warnings(view, effect, &puts, may_read)?);
+        }
         Ok(warnings)
     }
 

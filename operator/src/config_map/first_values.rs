@@ -2,10 +2,11 @@
 //! wait for it instead of starting on their defaults.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman_api::client::OperatorClient;
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::projection::{CompareRequest, Projection as Files};
 use confman_api::setting_name::to_stored;
 use confman_crds::{ConfigNamespace, Projection, ProjectionFormat};
@@ -16,6 +17,8 @@ use kube::ResourceExt as _;
 use super::{hold, source};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
+use crate::runtime::caches::config_set_summary::ConfigSetSummary;
+use crate::runtime::caches::view;
 use crate::runtime::context::Context;
 
 /// How long after a `ConfigNamespace` the other objects of the same deploy may arrive. Kubernetes rounds the time of
@@ -83,8 +86,9 @@ impl FirstValues<'_> {
             return Ok(Some(Reason::AwaitingValues.with(message)));
         }
         let is_empty = has_no_keys(self.projection, self.files);
-        // The workloads of a rollout should not start on inherited values alone either.
-        if self.is_new && (is_empty || has_restart_stage(&self.owner.spec)) {
+        // Workloads should not start on inherited values alone either.
+        let may_be_partial = self.owner.is_effective(self.projection) || has_restart_stage(&self.owner.spec);
+        if self.is_new && (is_empty || may_be_partial) {
             self.wait_for_rest_of_deploy().await;
         }
         if (self.is_new || is_empty)
@@ -124,14 +128,44 @@ impl FirstValues<'_> {
         Some(awaiting(name, &format!("approve or withdraw request {open_request}")))
     }
 
-    /// Finds a `ConfigSet` with keys for this projection, none of which the store has.
+    /// Lists the sets whose values the `ConfigMap` expects, each with its path.
+    ///
+    /// An ancestor's set that is younger than the namespace holds back only an empty one, since the view was complete
+    /// without it.
+    fn expected_sets(&self, context: &Context) -> Result<Vec<(NamespacePath, Arc<ConfigSetSummary>)>, Error> {
+        let (owner, stores) = (self.owner, &context.stores);
+        let path = confman_translate::namespace_path(&owner.spec).map_err(|_| Error::Incomplete("valid path"))?;
+        let own = view::sets_of(owner, stores).into_iter();
+        let mut sets: Vec<_> = own.map(|set| (path.clone(), set)).collect();
+        if !owner.is_effective(self.projection) {
+            return Ok(sets);
+        }
+
+        let deploy_end = owner.creation_timestamp().map(|time| time.0 + DEPLOY_GRACE_PERIOD);
+        let is_empty = has_no_keys(self.projection, self.files);
+        for (path, ancestor) in view::ancestors(owner, stores) {
+            let inherited = view::sets_of(&ancestor, stores).into_iter();
+            let expected = inherited.filter(|set| is_empty || set.creation_timestamp().map(|it| it.0) <= deploy_end);
+            sets.extend(expected.map(|set| (path.clone(), set)));
+        }
+        Ok(sets)
+    }
+
+    /// Whether values were published after `files` was rendered. That publish triggers another reconcile.
+    async fn are_files_outdated(&self, client: &OperatorClient) -> Result<bool, Error> {
+        // The files of a rollout's stage differ from the live ones on purpose.
+        if self.projection.rollout.is_some() || has_restart_stage(&self.owner.spec) {
+            let files = self.files;
+            return Ok(has_no_keys(self.projection, files) && files.withheld == 0 && files.omitted.is_empty());
+        }
+        let live = source::fetch_files(self.owner, self.projection, client).await?;
+        Ok(live.is_ok_and(|live| live.data != self.files.data || live.binary_data != self.files.binary_data))
+    }
+
+    /// Names a `ConfigSet` with keys for this projection, none of which the store has.
     async fn find_unpublished_set(&self, client: &OperatorClient, context: &Context) -> Result<Option<String>, Error> {
-        let owner = self.owner;
-        let mut sets = context.stores.sets.state_filter(|set| {
-            set.targets_namespace(owner.metadata.namespace.as_ref(), &owner.name_any()) && set.is_permanent()
-        });
-        sets.sort_by_key(|set| set.name_any());
-        for set in sets {
+        let (owner, mut published) = (self.owner, None);
+        for (path, set) in self.expected_sets(context)? {
             let keys = set.keys().filter_map(|key| ConfigKey::parse(&to_stored(key)).ok());
             let keys: BTreeSet<_> = keys
                 .filter(|key| source::name_in(owner, self.projection, key).is_some())
@@ -139,23 +173,27 @@ impl FirstValues<'_> {
             if keys.is_empty() {
                 continue;
             }
+            // Those who read this status may know nothing of another Kubernetes namespace.
+            let name = if set.metadata.namespace == owner.metadata.namespace {
+                set.name_any()
+            } else {
+                format!("of {path}")
+            };
             let all_absent = CompareRequest {
-                namespace: confman_translate::namespace_path(&owner.spec)
-                    .map_err(|_| Error::Incomplete("valid path"))?,
+                namespace: path,
                 expected: keys.into_iter().map(|key| (key, None)).collect(),
             };
             let compared = client.compare_values(&all_absent).await;
             let present = compared
                 .map_err(Error::node("look for the keys of a ConfigSet"))?
                 .differing;
-            // Its keys may have been published since the files were rendered.
-            let are_files_older = self.is_new
-                && has_no_keys(self.projection, self.files)
-                && self.files.withheld == 0
-                && self.files.omitted.is_empty();
-            if present.is_empty() || are_files_older {
-                return Ok(Some(set.name_any()));
+            if present.is_empty() {
+                return Ok(Some(name));
             }
+            published = Some(name);
+        }
+        if self.is_new && published.is_some() && self.are_files_outdated(client).await? {
+            return Ok(published);
         }
         Ok(None)
     }

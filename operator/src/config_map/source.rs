@@ -67,7 +67,7 @@ fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<Projection
     Ok(ProjectionQuery {
         namespace: translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
         format: translate::projection::projection_format(projection),
-        effective: projection.effective.unwrap_or(false),
+        effective: object.is_effective(projection),
         folder: projection.folder.clone(),
     })
 }

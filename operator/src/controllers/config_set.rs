@@ -31,6 +31,7 @@ use self::model::EditState;
 pub(super) use self::order::find_premature_deletes;
 use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
+use crate::names::ClusterNames;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::context::Context;
@@ -189,6 +190,10 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     new.summary = conditions::summarise(&new.conditions);
     let api = context.namespaced_api::<ConfigSetSummary>(&summary.namespace().unwrap_or_default());
     patch::patch_status(&api, summary, old, &new).await?;
+    // The views at and below a new set may have to wait for it, until it has published.
+    if old.is_none_or(|old| old.published_edit.is_none() && new.published_edit.is_some()) {
+        trigger_unfilled_views(&observed, context);
+    }
     if let Some(event) = status::status_event(old, &new) {
         context.publish_event(&observed.set, event).await;
     }
@@ -203,6 +208,20 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     // set for which a supplier waits in turn.
     let is_waiting = is_unconfirmed || is_held || plan.edit_state == EditState::AwaitsSuppliers;
     Ok((!is_waiting).then_some(poll.unwrap_or(RESYNC_INTERVAL)))
+}
+
+fn trigger_unfilled_views(observed: &model::Observed, context: &Context) {
+    let (Some(path), Some(cluster)) = (&observed.path, &observed.cluster) else {
+        return;
+    };
+    let is_affected = |object: &ConfigNamespace| {
+        object.spec.path.starts_with(path.as_str())
+            && object.status.as_ref().and_then(|status| status.keys) <= Some(0)
+            && ClusterNames::referred_to_by(object) == *cluster
+    };
+    for object in context.stores.namespaces.state_filter(is_affected) {
+        context.backlog.push(&object);
+    }
 }
 
 #[expect(

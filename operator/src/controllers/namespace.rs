@@ -14,6 +14,7 @@ mod adoption;
 mod connection;
 mod execute;
 mod failed_deploys;
+mod first_values;
 mod freeze;
 mod inventory;
 mod model;
@@ -236,7 +237,12 @@ async fn reconcile_namespace(
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
     let next_freeze_change = live.and_then(|live| freeze::next_transition_delay(live, jiff::Timestamp::now()));
 
-    let mut resync_delay = resync_interval(object, context);
+    // No watch triggers this object when a set that it awaits is deleted.
+    let mut resync_delay = if observed.awaited.is_empty() {
+        resync_interval(object, context)
+    } else {
+        COUNTS_RETRY_DELAY
+    };
     if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &conditions::now()) {
         if status::differs_in_counts_only(&observed, &status)
             && !context.count_update_limiter.try_acquire(Instant::now())

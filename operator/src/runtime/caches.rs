@@ -10,3 +10,4 @@ pub(crate) mod revisions;
 pub(crate) mod settled;
 pub(crate) mod stores;
 pub(crate) mod unreachable;
+pub(crate) mod view;

@@ -61,6 +61,8 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
     let is_rollout = route.pattern.starts_with("/api/v1/rollouts");
     let is_authorized_read = route.access == Access::Known && !is_write && has_parameter("consistency");
     let negotiates = !is_write && has_content_negotiation(route) || is_watch || route.is_spring();
+    let is_adapter = route.is_spring() || ["/v1/kv", "/azure/"].iter().any(|it| route.pattern.starts_with(it));
+    let serves_applications = !is_write && (has_content_negotiation(route) || is_adapter);
     let sets = [
         (true, COMMON_PROBLEMS),
         (
@@ -78,6 +80,7 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
             is_authorized_read || is_reader_list || is_rollout,
             &[ProblemType::NotFound],
         ),
+        (serves_applications, &[ProblemType::AwaitingValues]),
         (negotiates, NEGOTIATION_PROBLEMS),
         (is_write, WRITE_PROBLEMS),
     ];

@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use super::shields::Shields;
 use super::{Edit, Effect, EffectiveValue, KeyEffect, Origin, ViewEffect, spring_may_merge};
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage, schema_lineage};
@@ -83,6 +84,9 @@ impl Effect {
                 shields.look_beneath(&mut effect, written)?;
             }
             effect.add_descendants(view, &becomes_final, shields.as_mut())?;
+            if view.has(Feature::MergedKeys)? {
+                effect.add_precedence_changes(view)?;
+            }
             effect.merged_keys = effect.find_merged_keys(view, edit)?;
             if let Some(shields) = shields {
                 // The leader tests for a Spring merge only with the published override. Where that is temporary or has

@@ -1,63 +1,101 @@
-//! Resolves collisions between keys that map to the same variable or file name. The oldest key wins, so that a new key
-//! never changes what an application reads under that name.
+//! Resolves collisions between keys that want the same place, variable or file name. The winner is the one that Spring's
+//! readers get, so a response depends only on the values that are served.
 
-use std::collections::BTreeMap;
+mod legacy;
 
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_core::cluster_version::Feature;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
-use confman_formats::write::Layout;
+use confman_formats::write::object;
 use confman_store::{ReadError, SnapshotView};
 
-/// Sorts each key after the older keys that it collides with, because renderers give a contested name to the first key.
-/// Keys without a collision keep their order, and ties are broken by key.
-pub(super) fn sort_oldest_first(
-    view: &SnapshotView<'_>,
-    layers: &[NamespacePath],
-    layout: Layout,
-    versions: &mut [Version],
-) -> Result<(), ReadError> {
-    sort_oldest_first_by(view, layers, versions, |key| layout.name_for_key(key).ok())
+/// The greatest wins: the final key nearest to the root, or else the key nearest to the reader.
+pub(super) fn precedence(view: &SnapshotView<'_>, version: &Version) -> Result<usize, ReadError> {
+    let entry = view.described_entry(&version.namespace, &version.key)?;
+    let is_final = entry.is_some_and(|entry| entry.meta.is_final);
+    let depth = version.namespace.segments().count();
+    Ok(if is_final { usize::MAX - depth } else { depth })
 }
 
-/// Like [`sort_oldest_first`], for keys that get their names from `name_of`.
-pub(super) fn sort_oldest_first_by(
+/// Sorts each key after those that win its name from `name_of`, because renderers give a contested name to the first key.
+/// Within a namespace, the key with fewer slashes wins. Keys without a collision keep their order.
+pub(super) fn sort_winners_first(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],
     versions: &mut [Version],
     name_of: impl Fn(&ConfigKey) -> Option<String>,
 ) -> Result<(), ReadError> {
-    let mut by_name = BTreeMap::<String, Vec<ConfigKey>>::new();
+    let mut by_name = BTreeMap::<String, Vec<&Version>>::new();
     for version in &*versions {
         if let Some(name) = name_of(&version.key) {
-            by_name.entry(name).or_default().push(version.key.clone());
+            by_name.entry(name).or_default().push(version);
         }
     }
     let mut ranks = BTreeMap::<ConfigKey, usize>::new();
-    for keys in by_name.into_values().filter(|keys| keys.len() > 1) {
-        let mut by_age = Vec::new();
-        for key in keys {
-            by_age.push((live_since_index(view, layers, &key)?, key));
-        }
-        by_age.sort();
-        ranks.extend(by_age.into_iter().enumerate().map(|(rank, (_, key))| (key, rank)));
+    for rivals in by_name.into_values().filter(|rivals| rivals.len() > 1) {
+        let ranked = if view.has(Feature::MergedKeys)? {
+            by_precedence(view, &rivals)?
+        } else {
+            legacy::by_age(view, layers, &rivals)?
+        };
+        ranks.extend(ranked.into_iter().enumerate().map(|(rank, key)| (key.clone(), rank)));
     }
     versions.sort_by_key(|version| ranks.get(&version.key).copied().unwrap_or(0));
     Ok(())
 }
 
-/// Returns the log index since which `key` has been continuously live in one of `layers`, within retained history.
-fn live_since_index(view: &SnapshotView<'_>, layers: &[NamespacePath], key: &ConfigKey) -> Result<u64, ReadError> {
-    let mut since = u64::MAX;
-    for layer in layers {
-        let live = view.live_head(layer, key)?.map_or(0, |head| head.number);
-        for number in (1..=live).rev() {
-            let retained = view.version(layer, key, number)?;
-            let Some(version) = retained.filter(|version| version.value.is_some()) else {
-                break;
-            };
-            since = since.min(version.position.index);
+fn by_precedence<'v>(view: &SnapshotView<'_>, rivals: &[&'v Version]) -> Result<Vec<&'v ConfigKey>, ReadError> {
+    let mut ranked = Vec::new();
+    for rival in rivals {
+        ranked.push((
+            Reverse(precedence(view, rival)?),
+            rival.key.folders().count(),
+            &rival.key,
+        ));
+    }
+    ranked.sort();
+    Ok(ranked.into_iter().map(|(.., key)| key).collect())
+}
+
+/// Like [`sort_winners_first`], for the places of a plain view, where `db` competes with `db/url`.
+pub(super) fn sort_for_nesting(
+    view: &SnapshotView<'_>,
+    layers: &[NamespacePath],
+    versions: &mut [Version],
+) -> Result<(), ReadError> {
+    let keys: BTreeSet<_> = versions.iter().map(|version| version.key.to_string()).collect();
+    sort_winners_first(view, layers, versions, |key| {
+        let outermost = key.folders().find(|folder| keys.contains(*folder));
+        Some(outermost.unwrap_or(key.as_str()).to_owned())
+    })
+}
+
+/// For formats that do not nest: takes out of each object the members that a key below it wins, so that no reader gets
+/// the loser. Secrets stay as they are.
+pub(super) fn remove_lost_members(view: &SnapshotView<'_>, versions: &mut [Version]) -> Result<(), ReadError> {
+    if !view.has(Feature::MergedKeys)? {
+        return Ok(());
+    }
+    let positions: BTreeMap<&str, usize> = versions.iter().map(|it| it.key.as_str()).zip(0..).collect();
+    let mut losses = Vec::new();
+    for inner in &*versions {
+        for &position in inner.key.folders().filter_map(|folder| positions.get(folder)) {
+            if precedence(view, inner)? > precedence(view, &versions[position])? {
+                losses.push((position, inner.key.clone(), inner.value.clone()));
+            }
         }
     }
-    Ok(since)
+    for (position, key, winner) in losses {
+        let outer = &mut versions[position];
+        let plain = outer.value.as_ref().filter(|value| value.protection().is_none());
+        let pair = plain.zip(winner.as_ref());
+        if let Some(rest) = pair.and_then(|(value, winner)| object::without((&outer.key, value), (&key, winner))) {
+            outer.value = Some(rest);
+        }
+    }
+    Ok(())
 }

@@ -8,7 +8,7 @@
 //! the cache. Its change index rises only with its values. Cursors carry it, so that no client combines pages from
 //! before and after a change.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -20,9 +20,11 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::{Representation, ViewRepresentation};
 use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
+use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::state::StateView as _;
 use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::{Layout, object, properties};
 use confman_schema::SchemaSet;
@@ -30,11 +32,11 @@ use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::header::{IF_NONE_MATCH, VARY};
 use http::{HeaderValue, Response};
 
-use super::collisions::{sort_oldest_first, sort_oldest_first_by};
+use super::collisions::{remove_lost_members, sort_for_nesting, sort_winners_first};
 use super::config::value_response;
 use super::failures;
 use super::preview::{self, Preview};
-use super::view_index::{current_index, current_revision, view_revision};
+use super::view_index::{current_index, current_revision, merged_since, view_revision};
 use crate::auth::access::{self, Namespaces};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::budget::large_work;
@@ -421,10 +423,11 @@ async fn load_and_render(
                 failed.extend(failure.map(|failure| (version.key.clone(), failure)));
             }
         }
-        Ok((page, failed, view_revision(gate.view, &query.namespace)?))
+        let merges = gate.view.has(Feature::MergedKeys)?;
+        Ok((page, failed, view_revision(gate.view, &query.namespace)?, merges))
     });
 
-    let (page, failed, revision) = loaded.await?;
+    let (page, failed, revision, merges) = loaded.await?;
     let (versions, next) = page?;
     let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
     let suffix = cursor::index_suffix(changed);
@@ -450,7 +453,7 @@ async fn load_and_render(
 
         let bytes = large_work::json_bytes(versions.iter().filter_map(|version| version.value.as_ref()));
         let body = large_work::run(bytes, || {
-            render_view(&versions, &failed, &schemas, limit, next_cursor, view_format)
+            render_view(&versions, &failed, &schemas, limit, next_cursor, view_format, merges)
         })?;
 
         let content = Digest::of(masked.as_ref().map_or(body.as_slice(), String::as_bytes));
@@ -501,7 +504,10 @@ fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>)
 /// Computes a digest that changes whenever the response may have changed.
 fn view_inputs(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
     let (namespace, limit) = (&query.namespace, query.budget.items);
-    let (revision, format) = (current_revision(app, namespace)?, query.format.cache_key_part());
+    let (revision, format) = (
+        current_revision(app, namespace)?.max(merged_since(app)),
+        query.format.cache_key_part(),
+    );
     let after = query.after.as_ref().map_or("", ConfigKey::as_str);
     let served = query.served.cache_key_part();
     let text = format!("{revision} {namespace} {format} {limit} {served}/{after}");
@@ -536,7 +542,7 @@ fn read_versions(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Vers
     Ok((versions, next))
 }
 
-/// Where several keys want one name in `format`, puts the oldest first, so that it keeps the name.
+/// Where several keys want one name in `format`, puts the winner first, so that it gets the name.
 ///
 /// In dotenv, `db.url` and `db-url` both become `db_url`; the order matters only for a partial file, since a complete
 /// one fails. In a plain document, the key `db` competes with the object that holds `db/url`.
@@ -546,12 +552,14 @@ fn sort_contested(
     layers: &[NamespacePath],
     versions: &mut [Version],
 ) -> Result<(), ReadError> {
+    if !format.is_document() {
+        remove_lost_members(view, versions)?;
+    }
     if format.is_partial {
-        sort_oldest_first(view, layers, Layout::Dotenv(format.dialect), versions)?;
+        let layout = Layout::Dotenv(format.dialect);
+        sort_winners_first(view, layers, versions, |key| layout.name_for_key(key).ok())?;
     } else if format.is_plain && format.is_document() {
-        let keys: BTreeSet<_> = versions.iter().map(|version| version.key.to_string()).collect();
-        let contested_name = |key: &ConfigKey| Some(object::outermost_key(key, |it| keys.contains(it)).to_owned());
-        sort_oldest_first_by(view, layers, versions, contested_name)?;
+        sort_for_nesting(view, layers, versions)?;
     }
     Ok(())
 }
@@ -563,6 +571,7 @@ fn render_view(
     limit: usize,
     next_cursor: Option<String>,
     view_format: ViewFormat,
+    merges: bool,
 ) -> Result<Vec<u8>, Problem> {
     let document = || {
         let items = versions.iter().map(|version| {
@@ -583,8 +592,10 @@ fn render_view(
     };
 
     match view_format.representation {
-        ViewRepresentation::Json if view_format.is_plain => Ok(object::render_nested(values()).into_bytes()),
-        ViewRepresentation::Yaml if view_format.is_plain => reply::to_yaml(object::render_nested(values()).as_bytes()),
+        ViewRepresentation::Json if view_format.is_plain => Ok(object::render_nested(values(), merges).into_bytes()),
+        ViewRepresentation::Yaml if view_format.is_plain => {
+            reply::to_yaml(object::render_nested(values(), merges).as_bytes())
+        }
         ViewRepresentation::Json => document(),
         ViewRepresentation::Yaml => page_to_yaml(&document()?),
         ViewRepresentation::Dotenv => {

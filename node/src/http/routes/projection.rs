@@ -37,7 +37,7 @@ use http::Response;
 use self::folder::Folder;
 use self::permanent::ServedView;
 pub(super) use self::permanent::file_content;
-use super::collisions::sort_oldest_first_by;
+use super::collisions::{remove_lost_members, sort_winners_first};
 use super::effective::view_layers;
 use super::namespaces::warnings::binding_warnings;
 use crate::auth::access::lineage;
@@ -122,10 +122,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             let Some(mut versions) = view.effective_versions_below(&layers, folder.prefix.as_ref(), budget)? else {
                 return Ok::<_, ReadError>(None);
             };
-            // Several keys can map to the same file or variable name. The oldest of them is put first, to keep it.
+            remove_lost_members(view, &mut versions)?;
+            // Several keys can map to the same file or variable name.
             if let Some(layout) = projection_layout(format) {
                 let name_of = |key: &ConfigKey| layout.name_for_key(&folder.inner_key(key)?).ok();
-                sort_oldest_first_by(view, &layers, &mut versions, name_of)?;
+                sort_winners_first(view, &layers, &mut versions, name_of)?;
             }
             Ok(Some(versions))
         })?;

@@ -56,7 +56,18 @@ pub(super) async fn current_index(app: &App, namespace: &NamespacePath) -> Resul
         let namespace = namespace.clone();
         app.read_blocking(move |view| find_change_index(view, &namespace, previous, revision))
     };
-    app.views.cached_index(namespace, revision, find).await
+    let index = app.views.cached_index(namespace, revision, find).await?;
+    let merged_since = merged_since(app);
+    Ok(ViewIndex {
+        revision: index.revision.max(merged_since),
+        changed: index.changed.max(merged_since),
+    })
+}
+
+/// The log index from which keys merge in an upgraded cluster. That can change a response without a write.
+pub(super) fn merged_since(app: &App) -> u64 {
+    let cluster = app.reader.state().cluster();
+    cluster.and_then(|cluster| cluster.merged_since).unwrap_or(0)
 }
 
 /// Finds the last change up to `revision`, searching only what has happened since `previous`.

@@ -531,6 +531,7 @@ pub fn cluster_record() -> ClusterRecord {
         initial_version: None,
         sweeps: confman_core::sweep::Sweeps::default(),
         layers_since: None,
+        merged_since: None,
         time_resets: confman_core::log_time::TimeResets::default(),
         unprotected_paths: BTreeSet::new(),
     }

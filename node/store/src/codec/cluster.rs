@@ -31,6 +31,7 @@ impl Record for ClusterRecord {
             initial_version,
             sweeps,
             layers_since,
+            merged_since,
             time_resets,
             unprotected_paths,
         } = self;
@@ -49,6 +50,7 @@ impl Record for ClusterRecord {
             identity_set_at: identity_set_at.map(Timestamp::as_millis),
             initial_version: initial_version.map(u32::from),
             layers_since: *layers_since,
+            merged_since: *merged_since,
             time_resets: (!time_resets.is_unused()).then(|| DocumentBody::from_value(time_resets)),
             sweeps: (!sweeps.is_unused()).then(|| DocumentBody::from_value(sweeps)),
             kept_admins: (!kept_admins.is_empty()).then(|| DocumentBody::from_value(kept_admins)),
@@ -78,6 +80,7 @@ impl Record for ClusterRecord {
             identity_set_at: body.identity_set_at.map(decode_time),
             initial_version: decode_optional_u16(body.initial_version, "cluster.initialVersion")?,
             layers_since: body.layers_since,
+            merged_since: body.merged_since,
             time_resets: decode_optional_json(body.time_resets.as_ref(), "cluster.timeResets")?.unwrap_or_default(),
             sweeps: decode_optional_json(body.sweeps.as_ref(), "cluster.sweeps")?.unwrap_or_default(),
             unprotected_paths: decode_optional_json(body.unprotected_paths.as_ref(), "cluster.unprotectedPaths")?

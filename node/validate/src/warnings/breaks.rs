@@ -14,6 +14,7 @@ use confman_core::warning::Warning;
 use confman_formats::write::Layout;
 
 use super::WrittenValue;
+use super::collisions::find_overlaps;
 use super::rendering::{alphanumeric_chars, projected_layouts};
 use super::syntax::{has_file_format, invalid_syntax_warning, merge_remains_warning};
 use crate::{MAX_INLINE_KEYS, ValidationError, Validator};
@@ -68,12 +69,15 @@ impl Validator {
                 added.push(key);
             }
         }
-        if added.is_empty() {
-            return Ok(false);
-        }
 
         let mut related = inheritance_layers(view.namespaces(), namespace);
         related.extend(descendants.iter().map(|it| it.path.clone()));
+        let written = values.iter().filter_map(|(key, value)| value.map(|_| *key)).collect();
+        for namespace in &related {
+            if !find_overlaps(view, namespace, &written)?.is_empty() {
+                return Ok(true);
+            }
+        }
         Ok(may_contest_name(view, &related, &added)?)
     }
 }

@@ -12,7 +12,7 @@ use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::Withheld;
-use confman_core::value::ConfigValue;
+use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
 
 use super::super::{MayRead, Validator};
@@ -133,7 +133,9 @@ impl Validator {
             is_hidden: false,
         };
         let own = view.namespaces().get(namespace);
+        // A member that stops being an object can collide with a key below it.
         depends_on_history
+            || old.value.value_type() == ValueType::Json
             || type_change_warning(change.key, old, ComparedValue { value, origin: None }, false).is_some()
             || invalid_syntax_warning(&put, None, true, false).is_some()
             || merge_remains_warning(&put, None, false).is_some()

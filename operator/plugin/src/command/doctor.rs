@@ -4,6 +4,7 @@
 mod admission;
 mod argo_cd;
 mod bindings;
+mod collisions;
 mod deploys;
 mod finding;
 mod folders;
@@ -104,6 +105,7 @@ async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanClust
     let nodes = NodeConnection::for_cluster(connection, cluster, None).await;
     let mut identity = identity::check(nodes.as_ref(), cluster).await;
     identity.extend(Box::pin(secret_readers::check(nodes.as_ref().ok(), cluster)).await);
+    identity.extend(Box::pin(collisions::check(nodes.as_ref().ok(), cluster)).await);
     [
         identity,
         inheritance::check(nodes.as_ref().ok()).await,

@@ -1,7 +1,10 @@
 //! Types that the namespace controller's steps share: the observed state, the plan and its result.
 
+use std::collections::BTreeSet;
+
 use super::connection::Offer;
 use crate::reason::Cause;
+use confman_api::first_values::AwaitedKey;
 use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::ConfigNamespace;
@@ -17,6 +20,8 @@ pub(crate) struct Observed {
     pub schema: SchemaText,
     /// How readers reach the cluster; `None` if its status does not say, or while it is unreachable.
     pub(super) offer: Option<Offer>,
+    /// The first values without which applications must not read the namespace.
+    pub(super) awaited: BTreeSet<AwaitedKey>,
 }
 
 /// The cluster's view of the namespaces that concern a `ConfigNamespace`.

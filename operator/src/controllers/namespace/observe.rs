@@ -1,5 +1,7 @@
 //! The observe step: reads the related namespaces from the cluster, and the schema.
 
+use std::collections::BTreeSet;
+
 use confman_api::client::OperatorClient;
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_crds::ConfigNamespace;
@@ -8,7 +10,7 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::connection::Offer;
 use super::model::{ClusterView, Observed};
-use super::schema;
+use super::{first_values, schema};
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::reason::Reason;
@@ -51,7 +53,17 @@ pub(super) async fn observe(
     };
 
     let schema = schema::read(object, context).await?;
+    let awaited = match &view {
+        ClusterView::Namespaces(namespaces, _) => {
+            // An empty cache would end the wait.
+            let listed = context.stores.sets.wait_until_ready().await;
+            listed.map_err(|_| Error::Incomplete("list of ConfigSets"))?;
+            first_values::find_awaited(object, namespaces, &context.stores)
+        }
+        ClusterView::Unavailable(_) => BTreeSet::new(),
+    };
     let observed = Observed {
+        awaited,
         object: object.clone(),
         view,
         schema,

@@ -1,9 +1,10 @@
 //! The plan step: builds the desired declaration from the spec, and compares it with the cluster's namespace.
 
+use confman_api::first_values;
 use confman_api::internal::{Claim, ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
 use confman_api::rollout_settings::SAFEGUARDS_LABEL;
 use confman_api::stamp::{GovernanceStatement, Signed};
-use confman_crds::GOVERNANCE_STAMP_ANNOTATION;
+use confman_crds::{ConfigNamespaceSpec, GOVERNANCE_STAMP_ANNOTATION};
 use confman_translate as translate;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -68,7 +69,12 @@ fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     let object = &observed.object;
     let invalid = |error: translate::FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
     let path = translate::namespace_path(&object.spec).map_err(invalid)?;
-    let settings = translate::namespace_settings(&object.spec).map_err(invalid)?;
+    let spec = ConfigNamespaceSpec {
+        projections: object.resolved_projections(),
+        ..object.spec.clone()
+    };
+    let mut settings = translate::namespace_settings(&spec).map_err(invalid)?;
+    settings.labels.extend(first_values::to_labels(&observed.awaited));
     let mut settings = schema::inline_schema(settings, observed)?;
     let governance = parse_governance_stamp(observed)?;
     if translate::governance_digest_with_defaults(&object.spec) == Ok(governance.statement.governance_digest) {

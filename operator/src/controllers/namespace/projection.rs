@@ -45,7 +45,12 @@ pub(super) async fn sync_projections(
     let active = ActiveProjections {
         cluster_id: cluster_id.to_owned(),
         generation: object.metadata.generation,
-        projections: object.spec.projections.iter().filter(is_unstaged).cloned().collect(),
+        projections: object
+            .resolved_projections()
+            .iter()
+            .filter(is_unstaged)
+            .cloned()
+            .collect(),
         deletion_policy: object.spec.deletion_policy,
     };
     context
@@ -218,7 +223,7 @@ fn may_have_unused(
     context: &Context,
 ) -> bool {
     let (accepted, owned) = (accepted_projections(object), context.projections.owned_names(object));
-    (!accepted.is_empty() && accepted != object.spec.projections)
+    (!accepted.is_empty() && accepted != object.resolved_projections())
         || owned.is_none_or(|owned| owned.iter().chain(synced.keys()).any(|name| is_unused(name)))
 }
 
@@ -266,7 +271,7 @@ fn projected_condition(count: usize, secret_key_count: usize, problems: &[Cause]
 /// Whether the current spec's projections have all been written successfully, so that no cleanup is left.
 fn is_fully_projected(object: &ConfigNamespace) -> bool {
     let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
-    accepted_projections(object) == object.spec.projections
+    accepted_projections(object) == object.resolved_projections()
         && conditions.any(|condition| {
             condition.type_ == PROJECTED
                 && condition.status == "True"

@@ -182,7 +182,7 @@ fn apply_sync_result(
     status.pending_requests = i64::try_from(live.pending_requests).ok();
     status.deletion_policy = object.spec.deletion_policy.filter(|_| synced.is_spec_in_effect);
     if synced.is_spec_in_effect {
-        status.projections.clone_from(&object.spec.projections);
+        status.projections = object.resolved_projections();
         status.watch.clone_from(&object.spec.watch);
         status.rollout.clone_from(&object.spec.rollout);
     }
@@ -313,6 +313,7 @@ mod tests {
             view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
             schema: SchemaText::Missing,
             offer: None,
+            awaited: std::collections::BTreeSet::new(),
         };
         let synced = SyncResult {
             live: Some(NamespaceStatus::default()),
@@ -362,6 +363,7 @@ mod tests {
                 view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
                 schema: SchemaText::Missing,
                 offer: None,
+                awaited: std::collections::BTreeSet::new(),
             };
             let report = observed.object.status.as_ref().and_then(namespace_report);
             let synced = SyncResult {

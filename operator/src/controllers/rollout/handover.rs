@@ -128,7 +128,7 @@ async fn observe_projection(
         // They are listed after the files were read, so that none that those include is missed.
         let before_unproven = unproven_revisions(record).map(|revision| revision - 1);
         let after = before_unproven.fold(last_good_revision(record), i64::min);
-        let is_effective = projection.effective.unwrap_or(false);
+        let is_effective = owner.object.is_effective(projection);
         found.publications = list_publications(owner, is_effective, after, u64::MAX).await?;
         return Ok(found);
     }

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use confman_api::ids::ConfigKey;
 use confman_api::setting_name::to_shown;
-use confman_crds::ConfigSet;
+use confman_crds::{ConfigSet, PendingKey};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
 use serde::de::IgnoredAny;
@@ -98,6 +99,21 @@ impl ConfigSetSummary {
         let shown = to_shown(key);
         let has_key = |map: &BTreeMap<String, IgnoredAny>| map.contains_key(key) || map.contains_key(&*shown);
         self.maps().into_iter().any(has_key)
+    }
+
+    /// Returns a key that will appear with the set's first values, unless it has published those.
+    pub(crate) fn first_unpublished_key(&self) -> Option<ConfigKey> {
+        if self.status.published_edit.is_some() {
+            return None;
+        }
+        let keys = self.keys().filter_map(|key| ConfigKey::parse_typed(key).ok());
+        // Until the set has a status, or if all of its keys have values, any key will do.
+        keys.min_by_key(|key| {
+            (
+                self.status.pending_keys.get(key.as_str()) != Some(&PendingKey::Add),
+                key.clone(),
+            )
+        })
     }
 
     /// The keys that the last edit prunes, unless it is published.

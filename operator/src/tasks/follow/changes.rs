@@ -181,7 +181,7 @@ pub(super) fn inherits_values(object: &ConfigNamespace) -> bool {
         .status
         .as_ref()
         .is_some_and(|status| status.watch.is_some() || status.rollout.is_some())
-        || projections.any(|projection| projection.effective == Some(true))
+        || projections.any(|projection| object.is_effective(projection))
         || conditions.any(|condition| condition.type_ == SCHEMA_VALID)
 }
 

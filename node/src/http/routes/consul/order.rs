@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use confman_core::entry::Version;
 use confman_core::setting_name::FOLDER_SEPARATOR;
-use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
+
+use crate::http::routes::collisions::precedence;
 
 /// Sorts `versions` by name, as Consul does, except that the winner among the spellings of a property comes last.
 pub(super) fn sort(view: &SnapshotView<'_>, versions: &mut [Version]) -> Result<(), ReadError> {
@@ -21,12 +22,4 @@ pub(super) fn sort(view: &SnapshotView<'_>, versions: &mut [Version]) -> Result<
         }
     }
     Ok(())
-}
-
-/// The greatest wins: the final key nearest to the root, or else the key nearest to the reader.
-fn precedence(view: &SnapshotView<'_>, version: &Version) -> Result<usize, ReadError> {
-    let entry = view.described_entry(&version.namespace, &version.key)?;
-    let is_final = entry.is_some_and(|entry| entry.meta.is_final);
-    let depth = version.namespace.segments().count();
-    Ok(if is_final { usize::MAX - depth } else { depth })
 }

@@ -99,16 +99,13 @@ impl AdoptedEdit {
             && let Some(owner) = marks.writer
             && let Some(object) = connection.find::<ConfigNamespace>(owner).await?
             && (owner == namespace || object.spec.path == namespace)
-            && let Some(found) = object
-                .spec
-                .projections
-                .iter()
-                .find(|it| config_maps_of(it).contains(&name))
+            && let projections = object.resolved_projections()
+            && let Some(found) = projections.iter().find(|it| config_maps_of(it).contains(&name))
         {
             let store = Store::from_view(&Box::pin(EffectiveView::read(connection, owner)).await?)?;
             let mut edit = Self::new(&map, found)?;
             // This works out which changes of keys would make the projection produce the present content.
-            let planned = plan(&store, &object.spec.projections, &[], vec![(found, map)])?;
+            let planned = plan(&store, &projections, &[], vec![(found, map)])?;
             for warning in planned.warnings {
                 print_notice(&sanitize(&format!("warning: {warning}")));
             }

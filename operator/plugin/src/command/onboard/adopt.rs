@@ -177,11 +177,12 @@ fn plan_config_namespace(
     Ok(desired)
 }
 
-/// Adds `wanted` to `projections`. An existing one may differ only in `acceptDeploys`, which is updated.
+/// Adds `wanted` to `projections`. An existing one may differ only in `acceptDeploys` and an omitted `effective`, which are updated.
 fn add_projection(input: &Input, projections: &mut Vec<Projection>, wanted: &Projection) -> Result<(), Failure> {
     let (owner, name) = (&input.name, &wanted.config_map_name);
     if let Some(existing) = projections.iter_mut().find(|it| it.config_map_name == *name) {
         existing.accept_deploys = wanted.accept_deploys;
+        existing.effective = existing.effective.or(wanted.effective);
     }
     let message = match projections.iter().find(|it| it.config_map_name == *name) {
         Some(existing) if existing == wanted => return Ok(()),

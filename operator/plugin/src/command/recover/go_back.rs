@@ -88,7 +88,7 @@ async fn plan_revert(
         .into_iter()
         .filter(|change| change.operation == Operation::Delete);
     let deleted: BTreeSet<_> = deletions.map(|change| change.key).collect();
-    let spared = Store::from_view(&view)?.last_keys(&object.spec.projections, &deleted);
+    let spared = Store::from_view(&view)?.last_keys(&object.resolved_projections(), &deleted);
     if !spared.is_empty() {
         let keys = shown_keys(&spared);
         recovery.say(

@@ -43,7 +43,9 @@ pub(super) async fn step(
     held: &[String],
     awaits_ancestor: bool,
 ) -> Result<Step, Failure> {
-    let mut held = held.to_vec();
+    let mut resolved = Box::new(object.clone());
+    resolved.spec.projections = object.resolved_projections();
+    let (object, mut held) = (resolved.as_ref(), held.to_vec());
     let maps = Box::pin(read_maps(recovery, team, object, &mut held)).await?;
     // None of the held `ConfigMap`s exists any more, and `read_maps` has printed what to do.
     if held.is_empty() {

@@ -94,6 +94,7 @@ pub(crate) fn apply<V: StateView>(
         identity_set_at: None,
         initial_version: command.initial_version,
         layers_since: None,
+        merged_since: None,
         unprotected_paths: BTreeSet::new(),
         time_resets: TimeResets::default(),
         sweeps: Sweeps::default(),

@@ -30,6 +30,9 @@ pub(crate) fn apply<V: StateView>(
     if raised.has(Feature::OnlyPeopleApprove) && !cluster.has(Feature::OnlyPeopleApprove) {
         record_exceptions(context, &mut raised)?;
     }
+    if raised.has(Feature::MergedKeys) && !cluster.has(Feature::MergedKeys) {
+        raised.merged_since = Some(context.position.index);
+    }
     let mut changes = Vec::new();
     if raised.has(Feature::UnsettledChanges) && !cluster.has(Feature::UnsettledChanges) {
         raised.layers_since = Some(context.position.index);

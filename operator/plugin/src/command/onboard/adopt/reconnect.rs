@@ -189,7 +189,11 @@ fn has_folder(state: &State, config_map: &str) -> bool {
 fn new_projection(input: &Input, state: &State, map: &ConfigMap) -> Result<Projection, Failure> {
     let mut projection: Projection =
         config_namespace::parse(json!({"configMapName": map.name_any(), "format": "keys"}))?;
-    projection.effective = state.projection(&input.projection_name()).and_then(|it| it.effective);
+    let sibling = state
+        .config_namespace
+        .as_ref()
+        .zip(state.projection(&input.projection_name()));
+    projection.effective = Some(sibling.is_some_and(|(object, sibling)| object.is_effective(sibling)));
     if has_other_source(input, state, map) {
         projection.files = adoption::entries(map).into_keys().map(str::to_owned).collect();
     }

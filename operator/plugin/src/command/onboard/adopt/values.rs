@@ -99,7 +99,9 @@ pub(super) fn desired(
 }
 
 pub(super) fn folder_projection(config_map: &str) -> Result<Projection, Failure> {
-    config_namespace::parse(json!({"configMapName": config_map, "format": "keys", "folder": config_map}))
+    config_namespace::parse(
+        json!({"configMapName": config_map, "format": "keys", "folder": config_map, "effective": false}),
+    )
 }
 
 /// Whether a first adoption would accept what the team has in the folder of `map`.
