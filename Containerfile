@@ -3,7 +3,7 @@
 #   docker build -f Containerfile --target operator -t localhost/confman-operator:VERSION .
 # Untested: CI has no container engine.
 
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends clang libclang-dev procps
 WORKDIR /source
 COPY . .

@@ -1,6 +1,6 @@
 module confman.io/e2e/clients
 
-go 1.26.0
+go 1.27.0
 
 require github.com/hashicorp/consul/api v1.32.1
 

@@ -1,7 +1,7 @@
 // Consul, as a program: `make bench` builds it from here. Later versions depend on modules that are not open source.
 module confman.io/e2e/consul
 
-go 1.26.0
+go 1.27.0
 
 require (
 	cloud.google.com/go/compute v1.19.1 // indirect

@@ -1,7 +1,7 @@
 // The etcd that the benchmarks compare with. It is a module of its own, because Kubernetes pins an older one in e2e/kube.
 module confman.io/e2e/etcd
 
-go 1.26.0
+go 1.27.0
 
 tool go.etcd.io/etcd/server/v3
 

@@ -1,7 +1,7 @@
 // Argo CD's engine, and how it and Flux judge health: `make gitops` tries manifests/gitops with them.
 module confman.io/e2e/gitops
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/argoproj/argo-cd/v3 v3.2.11 // The application controller of 3.2.12 does not compile.

@@ -1,7 +1,7 @@
 // The controller of Argo Rollouts, as a program: `make canaries` builds it from here.
 module confman.io/e2e/gitops/argo-rollouts
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/argoproj/argo-rollouts/cmd/rollouts-controller
 

@@ -1,7 +1,7 @@
 // Flux's source-controller and kustomize-controller, as programs: `make gitops` builds them from here.
 module confman.io/e2e/gitops/flux
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/opencontainers/go-digest => github.com/opencontainers/go-digest v1.0.1-0.20220411205349-bde1400a84be
 

@@ -208,7 +208,7 @@ fn read_text(content_type: ContentType, bytes: &[u8]) -> Result<String, ParseErr
 }
 
 /// Decodes Unicode. Failing that, properties are Latin-1 as in Java, and XML is in the encoding that it declares.
-fn decode_text(content_type: ContentType, bytes: &[u8]) -> Result<Cow<'_, str>, ParseError> {
+pub(crate) fn decode_text(content_type: ContentType, bytes: &[u8]) -> Result<Cow<'_, str>, ParseError> {
     let fallback = match content_type {
         ContentType::Properties => Some("latin-1"),
         ContentType::Xml => xml::declared_encoding(bytes),

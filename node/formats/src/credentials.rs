@@ -9,7 +9,7 @@ use confman_core::value::ConfigValue;
 
 use self::placeholders::{is_label, is_placeholder, split_words};
 use self::references::{is_lookup, is_not_literal, names_secret, names_variable_or_file, variable_name};
-use crate::decode::{decode, guess_charset};
+use crate::decode::decode;
 use crate::limits;
 use crate::message::Message;
 use crate::tree::{Members, Node, Path, Value};
@@ -229,7 +229,9 @@ impl Findings {
     fn scan_scalar(&self, name: &str, node: &Node) -> Option<(Match, usize)> {
         if let Value::Bytes(bytes) = &node.value {
             // Latin-1 and UTF-16 files are stored as binary, but still expose their credentials.
-            return scan_text(name, &decode(bytes, Some(guess_charset(bytes)?)).ok()?.text);
+            let text = decode(bytes, Some("latin-1")).ok()?.text.replace('\0', "");
+            let is_binary = text.contains(|it: char| it.is_ascii_control() && !it.is_whitespace());
+            return scan_text(name, &text).filter(|_| !is_binary);
         }
         let text = node.value.scalar_text()?;
         let (found, line) = scan_text(name, text)?;

@@ -118,7 +118,9 @@ impl Flattening<'_> {
                 report.add(Message::warning(text).at_line(line).for_key(&name));
             }
             Value::Map(members) if makes_folders && members.is_empty() => flat.push((name, empty_text)),
-            Value::List(items) if makes_folders && items.is_empty() => flat.push((name, empty_text)),
+            Value::List(items) if makes_folders && items.is_empty() && self.arrays == ArrayStyle::Index => {
+                flat.push((name, empty_text));
+            }
 
             Value::Map(members)
                 if is_within_limits && !members.is_empty() && self.can_split(&name, &members, report) =>

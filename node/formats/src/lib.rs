@@ -35,7 +35,7 @@ mod value;
 pub mod write;
 
 pub use credentials::{adds_credential, find_credential};
-pub use decode::{DecodeError, DecodedText, decode, guess_charset};
+pub use decode::{DecodeError, DecodedText, decode};
 pub use flatten::Flattening;
 pub use format::Format;
 pub use import::{Entry, ImportResult, import};

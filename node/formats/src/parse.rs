@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use confman_core::ids::ConfigKey;
 
-use crate::decode::{DecodeError, decode, guess_charset};
+use crate::decode::{DecodeError, decode};
 use crate::documents::{check_repeated_properties, merge, take_conditions};
 use crate::flatten::Flattening;
 use crate::folders::stored_name;
@@ -51,7 +51,7 @@ pub(crate) fn parse(
         return Ok((Format::Raw, read_raw(source, options, report)?));
     }
 
-    let text = read_text(source.bytes, format, options, report)?;
+    let text = read_text(source.bytes, format, options)?;
     let format = format.map_or_else(|| sniff_format(&text), Ok)?;
     let documents = parse_documents(&text, format, options, report)?;
 
@@ -163,9 +163,9 @@ fn read_raw(source: &SourceFile<'_>, options: &Options, report: &mut Report) -> 
             let text = format!("the file does not parse: {}", error.message);
             report.add(Message::warning(text).at_line(error.line));
         }
-    } else if let Some(charset) = guess_charset(source.bytes) {
-        let text = format!("the file seems to be {charset} text; it is kept as binary, which reviewers cannot read");
-        report.add(Message::warning(text).suggest("charset", charset, "converts it to UTF-8 text"));
+    } else if is_config {
+        let text = "the file is not UTF-8 text; it is kept as binary, which reviewers cannot read";
+        report.add(Message::warning(text).suggest_option("charset", "names its encoding, and converts it"));
     }
     Ok(vec![(name.to_owned(), Node::new(0, value))])
 }
@@ -181,16 +181,12 @@ fn decode_text<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b, str
 }
 
 /// Decodes a file and normalizes its line endings to LF, except in a dotenv file that already has LF line endings.
-fn read_text(bytes: &[u8], format: Option<Format>, options: &Options, report: &mut Report) -> Result<String, Message> {
-    let guessed = guess_charset(bytes).filter(|_| options.charset.is_none());
-    let text = decode_text(bytes, options.charset.as_deref().or(guessed))?;
+fn read_text(bytes: &[u8], format: Option<Format>, options: &Options) -> Result<String, Message> {
+    let text = decode_text(bytes, options.charset.as_deref())?;
     if text.contains('\0') {
-        return Err(Message::error("the file is not text").suggest_raw());
-    }
-    if guessed == Some("Latin-1") {
-        let line = text.lines().position(|line| !line.is_ascii()).map_or(0, |at| at + 1);
-        let message = Message::warning("the file is not UTF-8, and is read as Latin-1 (windows-1252)").at_line(line);
-        report.add(message.suggest_option("charset", "names the encoding"));
+        let message =
+            Message::error("the file has NUL bytes: it is binary, UTF-32, or UTF-16 without a byte-order mark");
+        return Err(message.suggest_option("charset", "names the encoding").suggest_raw());
     }
     // In a dotenv file whose own lines end with LF, a CR between quotes is part of the value.
     let has_bare_lf = text.matches('\n').count() > text.matches("\r\n").count();

@@ -108,7 +108,7 @@ pub fn file(bytes: &[u8]) {
         let mut lines = imported.messages.iter().filter_map(|message| message.line);
         assert!(lines.all(|line| line <= bytes.len() + 1));
         if let Some(utf16) = &utf16 {
-            let charset = Some("utf-16".to_owned());
+            let charset = Some("utf-16be".to_owned());
             assert_eq!(read(utf16, &Options { charset, ..options }), imported);
         }
     }

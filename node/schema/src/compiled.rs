@@ -271,6 +271,11 @@ impl CompiledSchema {
         self.summary.content_error.as_ref()
     }
 
+    /// Describes each keyword or format that was meant as a check, but is misspelt or misplaced.
+    pub fn misspellings(&self) -> &[String] {
+        &self.summary.ineffective.misspellings
+    }
+
     /// Warns about the keywords that cannot apply to any value, if this schema is bound at `bound_at`.
     pub fn warnings(&self, bound_at: BindingVersion) -> Vec<Warning> {
         if let Some(earlier) = self.earlier_meaning(bound_at) {
@@ -299,7 +304,11 @@ impl CompiledSchema {
         let broken = self
             .content_error()
             .map(|error| format!("a contentSchema does not compile: {error}"));
-        for message in broken.iter().chain(&self.summary.ineffective.messages) {
+        for message in broken
+            .iter()
+            .chain(self.misspellings())
+            .chain(&self.summary.ineffective.messages)
+        {
             warnings.extend(schema_warning(Warning::INEFFECTIVE_KEYWORD, message.clone()));
         }
         warnings

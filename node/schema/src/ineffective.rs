@@ -7,6 +7,7 @@
 //! keys whose current value goes unchecked.
 
 mod checks;
+mod formats;
 mod ignored;
 mod problems;
 mod unknown;
@@ -164,6 +165,8 @@ impl KeyTable {
 pub(super) struct IneffectiveKeywords {
     /// The warnings that hold whatever the values are.
     pub(super) messages: Vec<String>,
+    /// The misspelt checks, which keep the schema from being bound anew.
+    pub(super) misspellings: Vec<String>,
     /// This is empty unless some key's expectation has a gap.
     tables: Vec<KeyTable>,
     pattern_count: usize,
@@ -187,8 +190,10 @@ impl IneffectiveKeywords {
         }
 
         let messages = describe_problems(graph, reachable, &expected);
+        let misspellings = describe_misspellings(graph, reachable);
         let mut found = Self {
-            memory_bytes: messages.iter().map(String::len).sum(),
+            memory_bytes: messages.iter().chain(&misspellings).map(String::len).sum(),
+            misspellings,
             messages,
             ..Self::default()
         };
@@ -275,7 +280,6 @@ impl IneffectiveKeywords {
 fn describe_problems(graph: &SchemaGraph<'_>, reachable: &BTreeSet<usize>, expected: &[Expectation]) -> Vec<String> {
     let mut problems = Problems::default();
     let flat_members = flat_file_members(graph, reachable);
-    let unknown_keywords = UnknownKeywords::new(graph);
     for &index in reachable {
         let subschema = &graph.subschemas[index];
         problems.add(subschema, describe_content_keywords(graph, subschema));
@@ -284,11 +288,26 @@ fn describe_problems(graph: &SchemaGraph<'_>, reachable: &BTreeSet<usize>, expec
             describe_typed_keyword(expected[index], flat_members.contains(&index)),
         );
 
+        for (keyword, value) in subschema
+            .keywords()
+            .filter(|(keyword, _)| Argument::of(keyword).is_some())
+        {
+            problems.add(subschema, ignored::describe(graph, index, keyword, value));
+        }
+    }
+    problems.messages()
+}
+
+fn describe_misspellings(graph: &SchemaGraph<'_>, reachable: &BTreeSet<usize>) -> Vec<String> {
+    let (mut problems, unknown_keywords) = (Problems::default(), UnknownKeywords::new(graph));
+    for subschema in reachable.iter().map(|index| &graph.subschemas[*index]) {
         for (keyword, value) in subschema.keywords() {
-            let description = if Argument::of(keyword).is_some() {
-                ignored::describe(graph, index, keyword, value)
-            } else {
-                unknown_keywords.describe(subschema, keyword, value)
+            let description = match Argument::of(keyword) {
+                None => unknown_keywords.describe(subschema, keyword, value),
+                Some(_) => value
+                    .as_str()
+                    .filter(|_| keyword == "format")
+                    .and_then(formats::describe),
             };
             problems.add(subschema, description);
         }

@@ -303,7 +303,7 @@ impl Validator {
                 if let Command::DeclareNamespace(DeclareNamespace { path, settings, .. })
                 | Command::PutNamespace(PutNamespace { path, settings, .. }) = &*command
                 {
-                    self.check_content_schemas(view, command, path, settings.governance.schema.as_ref())?;
+                    self.check_new_binding(view, command, path, settings.governance.schema.as_ref())?;
                     self.check_secret_exposure(view, command, path, &settings.governance)?;
                 }
             }

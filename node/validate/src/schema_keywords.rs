@@ -1,9 +1,10 @@
 //! Tells those who bind a schema which of its keywords would not check what they seem to.
 
-use confman_core::cluster_version::BindingVersion;
+use confman_core::cluster_version::{BindingVersion, Feature};
 use confman_core::effect::Edit;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
+use confman_core::outcome::Rejection;
 use confman_core::proposal::Command;
 use confman_core::snapshot::{Snapshot, inheritance_layers};
 use confman_core::warning::Warning;
@@ -117,8 +118,8 @@ impl Validator {
         warnings
     }
 
-    /// Rejects a `command` that binds `schema` anew, if one of its `contentSchema`s does not compile.
-    pub(super) fn check_content_schemas<V: Snapshot>(
+    /// Rejects a `command` that binds `schema` anew, if it misspells a check, or a `contentSchema` does not compile.
+    pub(super) fn check_new_binding<V: Snapshot>(
         &self,
         view: &V,
         command: &Command,
@@ -140,11 +141,17 @@ impl Validator {
             },
         };
         let compiled = compiled.meaning_at(BindingVersion(Some(self.host.cluster_version())));
-        if let Some(error) = compiled.content_error() {
-            // The error quotes the schema, so a caller who may not read that gets the state machine's rejection.
-            self.dry_run(view, command.clone())??;
-            Err(invalid_schema_rejection(error))?;
-        }
-        Ok(())
+        let is_misspelt = !compiled.misspellings().is_empty() && view.has(Feature::SpeltChecks)?;
+        let rejection = match compiled.content_error() {
+            Some(error) => invalid_schema_rejection(error),
+            None if is_misspelt => Rejection::InvalidField {
+                field: "schema".to_owned(),
+                detail: compiled.misspellings().join(". ") + ". Start an annotation's name with x-",
+            },
+            None => return Ok(()),
+        };
+        // The rejection quotes the schema, so a caller who may not read that gets the state machine's instead.
+        self.dry_run(view, command.clone())??;
+        Err(rejection.into())
     }
 }

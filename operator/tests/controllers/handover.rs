@@ -220,8 +220,10 @@ async fn failed_change_that_the_nodes_know_nothing_of_reaches_no_further_stage()
     let namespace = &world.namespace;
     rbac::bind(&world.client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
     let roles = json!({"viewer": ["key:reader"], "editor": ["user:ada"], "publisher": ["user:bob", "user:cleo"]});
+    // Any projection lets the operator read, so that the one with the rollout needs no approval.
+    let unstaged = json!([{"configMapName": "other", "format": "keys"}]);
     world
-        .declare_payments(json!({"workflow": {"minApprovers": 1}, "roles": roles}))
+        .declare_payments(json!({"workflow": {"minApprovers": 1}, "roles": roles, "projections": unstaged}))
         .await;
     let good = publish(&world, "good", "v1").await;
     let bad = publish(&world, "bad", "v2").await;

@@ -5,8 +5,6 @@ module confman.io/e2e/gitops/flux/helm
 
 go 1.27.0
 
-toolchain go1.27.3
-
 replace github.com/opencontainers/go-digest => github.com/opencontainers/go-digest v1.0.1-0.20231025023718-d50d2fec9c98
 
 replace sigs.k8s.io/kustomize/api => sigs.k8s.io/kustomize/api v0.21.1

@@ -12,7 +12,6 @@ use jsonc_parser::{Scanner, ScannerOptions};
 use toml_parser::lexer::TokenKind;
 
 use super::{ContentType, decode_text};
-use crate::decode::guess_charset;
 use crate::lines::LineIndex;
 use crate::syntax::{SyntaxError, xml, yaml_events};
 
@@ -23,13 +22,22 @@ type Finding = (usize, &'static str);
 pub fn find_unportable(content_type: ContentType, bytes: &[u8]) -> Option<SyntaxError> {
     let text = match decode_text(content_type, bytes) {
         Ok(text) => text,
-        // Other bytes may be compressed or encrypted on purpose.
+        // Bytes with control characters may be compressed or encrypted on purpose.
+        Err(_)
+            if bytes
+                .iter()
+                .any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace()) =>
+        {
+            return None;
+        }
         Err(error) => {
-            let message = format!("it seems to be {} text; save the file as UTF-8", guess_charset(bytes)?);
-            return Some(SyntaxError::new(error.line, message));
+            return Some(SyntaxError::new(
+                error.line,
+                "it is not UTF-8 text; save the file as UTF-8",
+            ));
         }
     };
-    let is_wide = matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, 0, 0xfe, 0xff, ..]);
+    let is_wide = matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
     let has_mark = is_wide || bytes.starts_with(b"\xef\xbb\xbf");
     let mark = has_mark.then_some((0, "it starts with a byte-order mark; save it as UTF-8 without one"));
     let (offset, message) = match content_type {

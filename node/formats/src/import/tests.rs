@@ -73,13 +73,21 @@ fn encoding_line_endings_and_file_name_do_not_matter() {
             text.replace('\n', "\r").into(),
             utf16(&marked, u16::to_le_bytes),
             utf16(&marked, u16::to_be_bytes),
-            utf16(text, u16::to_le_bytes),
-            text.chars().map(|it| u8::try_from(it).expect("Latin-1")).collect(),
         ];
+        let latin1 = text.chars().map(|it| u8::try_from(it).expect("Latin-1")).collect();
+        let unmarked = [(utf16(text, u16::to_le_bytes), "utf-16le"), (latin1, "latin1")];
         let expected = json!({"city": "Zürich", "note": "a\nb"});
         for name in names {
             for bytes in &variants {
                 assert_eq!(values(name, bytes, ""), expected, "{name} {bytes:?}");
+            }
+            for (bytes, charset) in &unmarked {
+                let refused = findings(name, bytes, "");
+                assert!(
+                    refused[0].starts_with("error") && refused[0].contains("charset"),
+                    "{refused:?}"
+                );
+                assert_eq!(values(name, bytes, &format!("charset={charset}")), expected, "{name}");
             }
         }
     }
@@ -206,7 +214,6 @@ fn lossy_input_produces_warning() {
     assert_eq!(values("a.json", id, "numbers=number"), expected);
     let routes = "{\"a\": {\"/login\": 1,\n\"/**\": 2}}";
     assert_eq!(findings("a.json", routes, ""), ["warning 2 format"]);
-    assert_eq!(findings("a.ini", b"a=1\nb=\xfc", ""), ["warning 2 charset"]);
     for name in [".env", "a.properties"] {
         assert_eq!(findings(name, "a=\u{a0}b", ""), ["warning 1"]);
     }
@@ -605,6 +612,12 @@ fn empty_values_in_folders_mean_what_they_do_to_traefik() {
     let expected = json!({"r¦a": "", "r¦b": "", "r¦d": "", "r¦f¦0": "", "r¦f¦1": ""});
     assert_eq!(values("a.yml", text, query), expected);
     assert_eq!(findings("a.yml", text, query), ["warning 1", "warning 1"]);
+}
+
+#[test]
+fn empty_list_stays_a_list_wherever_a_filled_one_does() {
+    let imported = values("a.yml", "cors: {origins: [], methods: [GET]}", "flatten=/");
+    assert_eq!(imported, json!({"cors¦origins": [], "cors¦methods": ["GET"]}));
 }
 
 #[test]

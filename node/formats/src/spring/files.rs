@@ -8,7 +8,7 @@ use confman_core::value::{ConfigValue, ValueType};
 
 use super::flatten::{FlattenError, Flattener, Properties, take_list_property};
 use super::{LayerKey, profiles};
-use crate::decode::{decode, guess_charset};
+use crate::content::{ContentType, decode_text};
 use crate::documents::{LEGACY_ON_PROFILE_PROPERTY, ON_PLATFORM_PROPERTY, ON_PROFILE_PROPERTY};
 use crate::message::Report;
 use crate::options::QuoteMode;
@@ -125,8 +125,9 @@ pub(super) fn split_extension(key: &str) -> Option<(&str, usize)> {
 }
 
 pub(super) fn parse_documents(bytes: &[u8], extension: usize) -> Result<Vec<Node>, FlattenError> {
-    let decoded = decode(bytes, guess_charset(bytes)).map_err(|_| FlattenError::MalformedLine(1))?;
-    let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
+    // Stored files that are not UTF-8 are served as Java reads its properties.
+    let decoded = decode_text(ContentType::Properties, bytes).map_err(|_| FlattenError::MalformedLine(1))?;
+    let text = decoded.replace("\r\n", "\n").replace('\r', "\n");
     Ok(match EXTENSIONS[extension] {
         "properties" => read::properties::read(&text, Some(QuoteMode::Keep), &mut Report::default())?,
         _ => read::yaml::read(&text)?,

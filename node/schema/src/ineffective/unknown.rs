@@ -115,7 +115,7 @@ fn allowed_edits(keyword: &str) -> usize {
 
 /// Returns whether adding, dropping, replacing or swapping letters at most `edits` times turns `one` into `other`,
 /// whatever their case.
-fn is_within_edits(one: &[u8], other: &[u8], edits: usize) -> bool {
+pub(super) fn is_within_edits(one: &[u8], other: &[u8], edits: usize) -> bool {
     if one.len().abs_diff(other.len()) > edits {
         return false;
     }

@@ -9,6 +9,9 @@ use super::compile;
 const WARNED: &str = r##"
 2020 | {"maximun":9} | at /properties/a: "maximun" is not a keyword, so it checks nothing; write maximum
 2020 | {"minimun":1} | write minimum
+2020 | {"format":"datetime"} | write date-time, or remove it
+2020 | {"format":"idn-hostname"} | write hostname, or remove it
+2020 | {"format":"int32"}
 2020 | {"min":1} | write minimum
 2020 | {"propertes":{"b":{"type":"null"}}} | write properties
 2020 | {"tpye":"string"} | write type

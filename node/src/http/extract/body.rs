@@ -49,8 +49,6 @@ pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Proble
     match confman_formats::decode(&bytes, charset_parameter(headers)).map(|decoded| decoded.text) {
         Ok(Cow::Borrowed(text)) => Ok(bytes.slice_ref(text.as_bytes())),
         Ok(Cow::Owned(text)) => Ok(text.into()),
-        // Tolerate an unknown charset if the body is plain ASCII, which common charsets all decode the same way.
-        Err(DecodeError::UnknownCharset(_)) if bytes.is_ascii() && !bytes.contains(&0) => Ok(bytes.clone()),
         Err(error @ DecodeError::UnknownCharset(_)) => {
             Err(Problem::new(ProblemType::UnsupportedMediaType, error.to_string())
                 .field("Content-Type")

@@ -34,7 +34,6 @@ async fn body_is_decoded_by_bom_or_charset() {
         ("text/plain; charset=utf-16le", b"h\0i\0", "hi"),
         ("text/plain;Charset=\"ISO-8859-1\"", b"Z\xfcrich", "Zürich"),
         ("text/plain", b"\xef\xbb\xbfplain", "plain"),
-        ("text/plain; charset=binary", b"ascii", "ascii"),
     ] {
         put(media_type, body).await.assert_status(200);
         let read = api.get("/config/apps/v").header("accept", "text/plain").await;

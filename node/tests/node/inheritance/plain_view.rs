@@ -29,13 +29,12 @@ async fn plain_view_nests_own_and_inherited_keys_and_follows_changes() {
         .await
         .assert_status(200);
 
-    // A newer key with a folder's name does not displace the folder.
     let poll = format!("{url}&wait=30s&index={}", first.header("confman-index"));
     let (changed, _) = tokio::join!(
         async { client.get(&poll).await },
-        tree.publish(&tree.parent, json!({"db": 1}))
+        tree.publish(&tree.parent, json!({"db": {"user": "shop", "pool": {"size": 1}}}))
     );
-    expected["db/"] = json!(1);
+    expected["db"]["user"] = json!("shop");
     assert_eq!(changed.json(), expected);
 
     for parameter in ["limit=5", "secrets=masked", "failures=true"] {
@@ -48,12 +47,15 @@ async fn preview_has_the_shape_of_the_published_view() {
     let tree = Tree::parent(json!({})).await;
     tree.publish(&tree.parent, json!({"db¦url": "postgres"})).await;
     let request = tree
-        .open(&tree.parent, json!({"changes": [{"key": "db", "value": 1}]}))
+        .open(
+            &tree.parent,
+            json!({"changes": [{"key": "db", "value": {"user": "shop"}}]}),
+        )
         .await;
     let id = request["id"].as_str().expect("an ID");
     let url = format!("/effective{}?plain=true&request={id}", tree.parent);
     let preview = tree.user("ada").get(&url).await;
-    assert_eq!(preview.json(), json!({"db": {"url": "postgres"}, "db/": 1}));
+    assert_eq!(preview.json(), json!({"db": {"url": "postgres", "user": "shop"}}));
 }
 
 #[tokio::test(flavor = "multi_thread")]

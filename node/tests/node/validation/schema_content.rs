@@ -84,6 +84,25 @@ async fn binding_warns_until_the_text_is_typed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn schema_that_misspells_a_check_is_not_bound() {
+    let tree = Tree::parent(json!({})).await;
+    for (misspelt, advice) in [
+        (json!({"properties": {"timeout": {"maximun": 60}}}), "write maximum"),
+        (json!({"timeout": {"maximum": 60}}), "put it under"),
+        (
+            json!({"properties": {"start": {"format": "datetime"}}}),
+            "write date-time",
+        ),
+    ] {
+        let refused = tree.update(&tree.parent, schema(misspelt)).await;
+        assert_rejected(&refused, "invalidField");
+        assert!(refused.text.contains(advice), "{}", refused.text);
+    }
+    let annotated = json!({"properties": {"timeout": {"format": "int32", "markdownDescription": "s", "x-maximun": 1}}});
+    tree.govern(&tree.parent, schema(annotated)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn undo_and_temporary_changes_cannot_bring_bad_text() {
     let tree = Tree::parent(json!({})).await;
     tree.publish(&tree.parent, json!({"rate": "100000"})).await;

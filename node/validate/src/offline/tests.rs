@@ -214,17 +214,13 @@ fn old_binding_is_reported_and_spares_other_spellings_until_bound_again() {
 }
 
 #[test]
-fn misspelt_keyword_is_reported_in_a_namespace_without_values() {
+fn ignored_keyword_is_reported_in_a_namespace_without_values() {
     let mut cluster = start("ada");
-    declare(
-        &mut cluster,
-        "a",
-        with_schema(r#"{"propertes":{"port":{"maximum":9}}}"#),
-    );
+    declare(&mut cluster, "a", with_schema(r#"{"then":{"required":["port"]}}"#));
 
     let warnings = cluster.schema_warnings(&path("/a"));
     assert_eq!(warnings.len(), 1, "{warnings:?}");
-    assert!(warnings[0].message.ends_with("write properties"), "{warnings:?}");
+    assert!(warnings[0].message.ends_with("or remove then"), "{warnings:?}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Infers the value type (JSON, text, binary or secret reference) of the input to `submit KEY VALUE` or `--file`.
 
 use confman_api::value::{ConfigValue, ValueError};
-use confman_formats::{Format, JsonError, Severity, check_syntax, decode, guess_charset, parse_json_value};
+use confman_formats::{Format, JsonError, Severity, check_syntax, decode, parse_json_value};
 
 use crate::failure::{Failure, FailureKind};
 
@@ -36,21 +36,19 @@ impl InputParser<'_> {
         if bytes.is_empty() && self.file.is_some() {
             self.warn(None, "the file is empty");
         }
-        match (std::str::from_utf8(bytes), guess_charset(bytes)) {
-            (Ok(utf8), _) if text => or_usage_error(ConfigValue::from_text(utf8)),
-            (Ok(utf8), None) => self.parse_text(utf8),
-            (_, Some(charset)) if is_explicit => {
-                self.warn(None, &format!("converted from {charset} to UTF-8"));
-                let decoded =
-                    decode(bytes, Some(charset)).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
-                self.parse_text(&decoded.text)
+        match std::str::from_utf8(bytes) {
+            Ok(utf8) if text => or_usage_error(ConfigValue::from_text(utf8)),
+            Ok(utf8) if !utf8.contains('\0') => self.parse_text(utf8),
+            Ok(_) | Err(_) if is_explicit => {
+                let decoded = decode(bytes, None).ok().filter(|decoded| !decoded.text.contains('\0'));
+                let message = "the value is not UTF-8 text. Convert it, use `import --charset`, or leave out --text, \
+                               --json and --secret-ref to keep it binary";
+                self.parse_text(&decoded.ok_or_else(|| FailureKind::Usage.with_message(message))?.text)
             }
-            (Err(_), None) if is_explicit => Err(FailureKind::Usage
-                .with_message("the value is binary: it is not valid UTF-8; leave out --text, --json and --secret-ref")),
-            (_, charset) => {
-                if let Some(charset) = charset {
-                    let kept = "it is kept as binary, which reviewers cannot read. --text or --json converts it";
-                    self.warn(None, &format!("this seems to be {charset} text; {kept}"));
+            Ok(_) | Err(_) => {
+                if self.file.and_then(Format::from_file_name).is_some() {
+                    let kept = "it is kept as binary, which reviewers cannot read. `import --charset` converts it";
+                    self.warn(None, &format!("this is not UTF-8 text; {kept}"));
                 }
                 or_usage_error(ConfigValue::from_bytes(bytes.to_vec()))
             }
@@ -251,6 +249,7 @@ mod tests {
             r#"json {"limit":1000}"#
         );
         assert_eq!(inferred("a.yaml", "\u{feff}a: 1", ""), r#"string "a: 1""#);
+        assert_eq!(inferred("a.json", utf16, "--json"), "json [1]");
         for (file, bytes, flag, value, warning) in [
             (
                 "a",
@@ -260,9 +259,8 @@ mod tests {
                 "a: comments and trailing commas",
             ),
             ("a.json", b"", "", r#"string """#, "a.json: the file is empty"),
-            ("a.json", utf16, "", r#"binary "//5bADEAXQA=""#, "UTF-16LE"),
-            ("a.json", utf16, "--json", "json [1]", "converted from UTF-16LE"),
-            ("a.properties", b"a=\xfc", "", r#"binary "YT38""#, "Latin-1"),
+            ("a.json", utf16, "", r#"binary "//5bADEAXQA=""#, "not UTF-8"),
+            ("a.properties", b"a=\xfc", "", r#"binary "YT38""#, "--charset"),
             (
                 "a.json",
                 br#"{"/b": 1, "/*": 2}"#,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use confman_formats::config_set::objects::{Object, split_documents};
-use confman_formats::{DecodeError, decode, guess_charset};
+use confman_formats::{DecodeError, decode};
 
 use super::admit::Admission;
 use super::finding::{Finding, STDIN, Severity};
@@ -129,12 +129,7 @@ impl Loader<'_> {
         if mentions_our_api(bytes).unwrap_or(true)
             && has_our_api_version(&String::from_utf8_lossy(bytes).replace('\0', ""))
         {
-            let guess = guess_charset(bytes).map(|charset| format!(" from {charset}"));
-            self.add_error(
-                file,
-                line,
-                format!("the file is not UTF-8 text; convert it{}", guess.unwrap_or_default()),
-            );
+            self.add_error(file, line, "the file is not UTF-8 text; save it as UTF-8".to_owned());
         }
     }
 
