@@ -215,7 +215,7 @@ canaries: prepare build ## Test canaries for mounted files with nginx, Traefik, 
 
 .PHONY: twins
 twins: prepare build deployers ## Compare deploys with and without Confman (CASES=Twins/helm4/port selects; KEEP=1 reuses a cluster; CONFMAN_BINARIES=DIR tests a release; as root)
-	@$(STEP) "Flux's helm-controller and its Helm" env GOTOOLCHAIN=auto e2e/scripts/go -C e2e/gitops/flux/helm $(BUILD_CONTROLLER) tool
+	@$(STEP) "Flux's helm-controller and its Helm" e2e/scripts/go -C e2e/gitops/flux/helm $(BUILD_CONTROLLER) tool
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(STEP) "twins on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" CONFMAN_GITOPS_KEEP="$(KEEP)" \
 	$(if $(CONFMAN_BINARIES),CONFMAN_RELEASED="$(abspath $(CONFMAN_BINARIES))") \

@@ -6,6 +6,6 @@ runs:
     - uses: actions/setup-go@v6
       with: { go-version: stable, cache: false }
     - uses: actions/setup-node@v6
-      with: { node-version: 22 }
+      with: { node-version: 26 }
     - uses: mamba-org/setup-micromamba@v2
       with: { init-shell: none }

@@ -316,7 +316,7 @@ impl FaultInjector<'_> {
 
     /// Waits for a write since the last fault, so that a power cut has something to lose, and retries get an answer.
     async fn wait_for_acknowledged_write(&self) -> anyhow::Result<()> {
-        let since = self.spans.last().map(|(_, _, to)| *to).unwrap_or_default();
+        let since = self.spans.last().map_or_default(|(_, _, to)| *to);
         let is_new_write =
             |operation: &Operation| operation.invoked >= since && matches!(operation.outcome, Outcome::Written { .. });
         eventually("a write since the last fault", async || {

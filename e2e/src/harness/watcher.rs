@@ -83,7 +83,7 @@ impl Watcher {
     pub(crate) fn history(&self, kind: &'static str, name: &str) -> Vec<Arc<Value>> {
         let objects = lock(&self.objects);
         let history = objects.get(&(kind, name.to_owned()));
-        history.map(|history| history.versions.clone()).unwrap_or_default()
+        history.map_or_default(|history| history.versions.clone())
     }
 }
 

@@ -50,9 +50,9 @@ pub async fn measure(dir: &Path, nodes: usize, limit_mib: Option<u64>) -> anyhow
     cluster.expect_running()?;
     let (written, read) = (written?, read?);
     let peak = max_memory_kib(cluster.processes(), |memory| memory.peak_kib) >> 10;
-    let limit = limit_mib.map(|mib| format!(", {mib} MiB cgroup")).unwrap_or_default();
+    let limit = limit_mib.map_or_default(|mib| format!(", {mib} MiB cgroup"));
     let failure = written.first_failure.as_ref();
-    let first = failure.map(|why| format!(" (first: {why})")).unwrap_or_default();
+    let first = failure.map_or_default(|why| format!(" (first: {why})"));
     Ok(format!(
         "| {WRITERS} writers of 1 MiB, cluster of {nodes}{limit} | {:.0} writes/s, {} refused{first}; reads: p99 {} ms, {} failed | {peak} MiB |\n",
         written.per_second(),

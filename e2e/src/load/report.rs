@@ -96,7 +96,7 @@ impl Report {
     }
 
     fn rates_of(&self, row: &Row) -> &[f64] {
-        self.rates.get(&row.key()).map(Vec::as_slice).unwrap_or_default()
+        self.rates.get(&row.key()).map_or_default(Vec::as_slice)
     }
 
     fn median_rate(&self, row: &Row) -> f64 {

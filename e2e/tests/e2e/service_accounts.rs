@@ -228,7 +228,7 @@ fn claims(token: &str) -> anyhow::Result<Value> {
 
 /// Sends one request over a new connection.
 pub(crate) async fn send(node: &str, credential: &str, line: &str, body: Option<&Value>) -> anyhow::Result<Response> {
-    let body = body.map(Value::to_string).unwrap_or_default();
+    let body = body.map_or_default(Value::to_string);
     let request = format!(
         "{line} HTTP/1.1\r\nhost: {node}\r\n{credential}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",
         body.len()

@@ -129,7 +129,7 @@ impl Metadata {
         for package in &self.packages {
             for dependency in &package.dependencies {
                 let kind = dependency.kind.as_deref();
-                let kind = kind.map(|kind| format!(" ({kind})")).unwrap_or_default();
+                let kind = kind.map_or_default(|kind| format!(" ({kind})"));
                 let optional = if dependency.optional { " (optional)" } else { "" };
                 lines.insert(format!("{} -> {}{kind}{optional}", package.name, dependency.name));
             }

@@ -131,7 +131,7 @@ impl RequestErasureView {
                 .filter(|it| it.value.is_some_and(ConfigValue::is_erased))
         };
         let view = Self {
-            targets: request.erasure().map(|it| it.targets.clone()).unwrap_or_default(),
+            targets: request.erasure().map_or_default(|it| it.targets.clone()),
             erased_keys: erased().map(|it| it.key.clone()).collect(),
             expired: erased().next().is_some() && erased().all(|it| it.value.is_some_and(ConfigValue::is_expired)),
         };

@@ -111,7 +111,7 @@ pub fn accepts_gzip(headers: &HeaderMap) -> bool {
 }
 
 fn response_builder(name: &str, caching: &str, login: &Login, nonce: Option<&str>) -> Builder {
-    let nonce = nonce.map(|nonce| format!(" 'nonce-{nonce}'")).unwrap_or_default();
+    let nonce = nonce.map_or_default(|nonce| format!(" 'nonce-{nonce}'"));
     let origins: String = login.origins().flat_map(|origin| [" ", origin]).collect();
     let policy = format!(
         "default-src 'none'; script-src 'self'; style-src 'self'{nonce}; img-src 'self' data:; font-src 'self'; \

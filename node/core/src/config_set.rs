@@ -193,7 +193,7 @@ pub fn classify_write(
     username: &str,
     now: Timestamp,
 ) -> Result<WriteKind, EditError> {
-    let published = stored.map(|stored| stored.status.published_keys).unwrap_or_default();
+    let published = stored.map_or_default(|stored| stored.status.published_keys);
     let listed = new.values.keys().map(ConfigKey::as_str);
     let deletes = keys_to_prune(
         new.prune,
@@ -201,8 +201,7 @@ pub fn classify_write(
         listed.chain(new.leftovers.iter().map(String::as_str)),
     );
     let (authors, replaced) = stored
-        .map(|stored| track_authors(stored, new, &deletes, username))
-        .unwrap_or_default();
+        .map_or_default(|stored| track_authors(stored, new, &deletes, username));
     let others: BTreeSet<_> = authors
         .iter()
         .chain(new.on_behalf_of)

@@ -261,8 +261,7 @@ impl NamespaceSettings {
     pub fn rollout_settings(&self) -> RolloutSettings {
         let label = self.labels.get(SAFEGUARDS_LABEL);
         label
-            .map(|text| self.rollout_settings_cache.get(text))
-            .unwrap_or_default()
+            .map_or_default(|text| self.rollout_settings_cache.get(text))
     }
 
     /// Takes over the text in which `stored` holds the same rollout rules. Another text would count as a change, and

@@ -125,7 +125,7 @@ fn check_yaml(text: &str) -> Result<(), ParseError> {
     for event in yaml_events(text) {
         let (event, span) = event?;
         if !event.is_node() {
-            if matches!(event, Event::MappingEnd | Event::SequenceEnd) {
+            if matches!(event, Event::MappingEnd { .. } | Event::SequenceEnd { .. }) {
                 open_collections.pop();
             }
             continue;
@@ -137,9 +137,9 @@ fn check_yaml(text: &str) -> Result<(), ParseError> {
             }
             *is_key = !*is_key;
         }
-        if matches!(event, Event::MappingStart(..)) {
+        if matches!(event, Event::MappingStart { .. }) {
             open_collections.push(Some((BTreeSet::new(), true)));
-        } else if matches!(event, Event::SequenceStart(..)) {
+        } else if matches!(event, Event::SequenceStart { .. }) {
             open_collections.push(None);
         }
     }

@@ -2,7 +2,7 @@
 //! spelling of numbers.
 
 use confman_core::ids::ConfigKey;
-use granit_parser::ScalarStyle;
+use granit_parser::ScalarKind;
 
 use crate::limits;
 use crate::message::excerpt;
@@ -32,7 +32,7 @@ pub(crate) enum Value {
     /// `yes`, `no`, `on` or `off` as written, and the boolean that it means in YAML 1.1. In YAML 1.2 it is text.
     YamlBool(String, bool),
     /// An unquoted or folded YAML scalar, whose meaning is left to the caller.
-    Styled(String, ScalarStyle),
+    Styled(String, ScalarKind),
     /// A TOML date or time.
     Date(String),
     Bytes(Vec<u8>),

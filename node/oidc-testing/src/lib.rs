@@ -158,6 +158,7 @@ impl Server {
         params.subject_alt_names.push(SanType::IpAddress(address.ip()));
         let key = KeyPair::generate().expect("a new key");
         let certificate = params.self_signed(&key).expect("a self-signed certificate");
+        #[expect(deprecated, reason = "TLS uses ring, as in the programs")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let key = rustls::pki_types::PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
         let config = rustls::ServerConfig::builder_with_provider(provider)

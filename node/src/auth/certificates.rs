@@ -81,7 +81,7 @@ fn build_verifier(pem: &str) -> Result<Arc<dyn ClientCertVerifier>, String> {
         let certificate = certificate.map_err(|error| error.to_string())?;
         roots.add(certificate).map_err(|error| error.to_string())?;
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(confman_api::client::crypto_provider());
     let built = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
     built.map_err(|error| error.to_string())
 }
@@ -137,7 +137,7 @@ impl OptionalClientCertVerifier {
     pub(crate) fn new(client_ca: Arc<ClientCa>) -> Self {
         Self {
             client_ca,
-            provider: Arc::new(rustls::crypto::ring::default_provider()),
+            provider: Arc::new(confman_api::client::crypto_provider()),
         }
     }
 }

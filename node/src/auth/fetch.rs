@@ -55,7 +55,7 @@ pub(crate) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchErro
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(confman_api::client::crypto_provider());
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(|error| failed(&error))?;

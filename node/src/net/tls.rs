@@ -87,7 +87,7 @@ impl NodeTls {
         }
         Ok(Self {
             cluster_id: cluster_id.clone(),
-            provider: Arc::new(rustls::crypto::ring::default_provider()),
+            provider: Arc::new(confman_api::client::crypto_provider()),
             roots: Arc::new(roots),
             chain: material.chain.clone(),
             key: material.key.clone_key(),
@@ -147,7 +147,7 @@ impl NodeTls {
 
 /// Builds the server configuration of the public port, where a client certificate is optional.
 fn public_server_config(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Result<Arc<ServerConfig>, TlsError> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(confman_api::client::crypto_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
         .with_client_cert_verifier(Arc::new(OptionalClientCertVerifier::new(client_ca)))

@@ -197,7 +197,7 @@ fn list_approvers(namespace: &ConfigNamespace) -> Vec<(Principal, NamespacePath)
 
 fn bound_references(settings: &NamespaceSettings) -> Vec<SchemaReference> {
     let binding = settings.governance.schema.as_ref();
-    binding.map(SchemaBinding::references).unwrap_or_default()
+    binding.map_or_default(SchemaBinding::references)
 }
 
 fn list_uses(references: Vec<SchemaReference>, user: &SchemaUser) -> Vec<(NamespacePath, SchemaUser)> {

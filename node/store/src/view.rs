@@ -195,7 +195,7 @@ impl SnapshotView<'_> {
 
     pub fn time_resets(&self) -> TimeResets {
         let cluster = self.0.cluster();
-        cluster.map(|it| it.time_resets.clone()).unwrap_or_default()
+        cluster.map_or_default(|it| it.time_resets.clone())
     }
 
     /// Runs `read` with the keys in `held` shown in their earlier state: in entries, live versions, lists of keys and

@@ -103,7 +103,7 @@ impl LoadedCertificate {
         };
         let chain: Vec<_> = CertificateDer::pem_slice_iter(&entry(CERTIFICATE_ENTRY)?).collect::<Result<_, _>>()?;
         let key = PrivateKeyDer::from_pem_slice(&entry(KEY_ENTRY)?)?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(confman_api::client::crypto_provider());
         let verifier = match client_ca {
             Some(file) => {
                 build_client_verifier(file, &provider).with_context(|| format!("read CA {}", file.display()))?

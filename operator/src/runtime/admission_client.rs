@@ -78,7 +78,7 @@ impl Endpoint {
         for certificate in CertificateDer::pem_slice_iter(&bundle.0) {
             roots.add(certificate?)?;
         }
-        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        let tls = ClientConfig::builder_with_provider(Arc::new(confman_api::client::crypto_provider()))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)
             .with_no_client_auth();

@@ -173,7 +173,7 @@ impl Client {
             headers.insert(TENANT_HEADER, HeaderValue::from_str(tenant).context("tenant")?);
         }
 
-        let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        let tls = ClientConfig::builder_with_provider(Arc::new(confman_api::client::crypto_provider()))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)
             .with_no_client_auth();

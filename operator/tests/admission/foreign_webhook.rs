@@ -33,7 +33,7 @@ async fn mutate(Json(review): Json<Value>) -> Json<Value> {
 /// Serves the third-party webhook until the test ends, and returns its `clientConfig`.
 async fn serve() -> Value {
     let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(confman_api::client::crypto_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("TLS versions")

@@ -61,7 +61,7 @@ async fn send_review(webhook: SocketAddr, client_certificate: Option<&str>) -> s
     for ca in CertificateDer::pem_slice_iter(&bundle.0) {
         roots.add(ca.expect("a certificate")).expect("a CA");
     }
-    let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    let config = ClientConfig::builder_with_provider(Arc::new(confman_api::client::crypto_provider()))
         .with_safe_default_protocol_versions()
         .expect("there are versions")
         .with_root_certificates(roots);

@@ -51,7 +51,7 @@ pub(crate) async fn probe_address(address: SocketAddr, host: &str, ca: &str) -> 
     let mut roots = RootCertStore::empty();
     let ca = CertificateDer::from_pem_slice(ca.as_bytes()).expect("a certificate");
     roots.add(ca).expect("a CA");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(confman_api::client::crypto_provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config = config
         .expect("versions")

@@ -321,7 +321,7 @@ async fn doctor_finds_idle_keywords_and_unprotected_inherited_values() {
     assert_contains(&screen, "ok       approvals and freezes cover inherited values");
 
     // No object manages `/`, so its fix is this HTTP request.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = confman_api::client::crypto_provider().install_default();
     let http = reqwest::Client::builder().no_proxy().build().expect("a client");
     let url = format!("{}/api/v1/namespaces/:workflow", tree.cluster.nodes.http_url(0));
     let body = json!({"workflow": {"requireApproval": true, "minApprovers": 1, "protectInherited": true}});

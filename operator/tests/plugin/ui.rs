@@ -40,7 +40,7 @@ impl Console {
     }
 
     fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = confman_api::client::crypto_provider().install_default();
         let client = reqwest::Client::builder().no_proxy().build().expect("a client");
         client.request(method, format!("{}{path}", self.origin))
     }

@@ -1,5 +1,4 @@
 // Flux's helm-controller and the Helm that it is built on, as programs: `make twins` builds them from here.
-// They need a newer Go than the other controllers, which GOTOOLCHAIN=auto fetches.
 // Tidy it with `go mod tidy -e` if a module that only their tests import is unavailable.
 module confman.io/e2e/gitops/flux/helm
 

@@ -67,7 +67,7 @@ fn restore(current: &Value, known: &Value, wanted: &mut Value) -> serde_json::Re
         }
     }
     if let (Some(current), Some(wanted)) = (current.as_array(), wanted.as_array_mut()) {
-        restore_list(current, known.as_array().map(Vec::as_slice).unwrap_or_default(), wanted)?;
+        restore_list(current, known.as_array().map_or_default(Vec::as_slice), wanted)?;
     }
     Ok(())
 }

@@ -98,7 +98,7 @@ impl ClientRequest {
 
     /// Returns the parts of this request that a login signature covers when it is sent to `url`.
     fn signed_head(&self, url: &Url) -> RequestHead {
-        let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let query = url.query().map_or_default(|query| format!("?{query}"));
         RequestHead::new(self.method.as_str(), format!("{}{query}", url.path()), |header_name| {
             if header_name == "content-type" {
                 return self.body.as_ref().map(|_| self.media_type.to_owned());
@@ -180,7 +180,7 @@ impl Transport {
     }
 
     pub(super) fn first_endpoint(&self) -> String {
-        self.endpoints.first().map(Url::to_string).unwrap_or_default()
+        self.endpoints.first().map_or_default(Url::to_string)
     }
 
     /// Sends the request. If a node rejects the Kubernetes login, the request had no effect, so it is retried once with
@@ -300,7 +300,7 @@ pub(super) fn tls_config(ca_pem: Option<&[u8]>, identity: Option<(&[u8], &[u8])>
     for certificate in certificates.unwrap_or_default() {
         roots.add(certificate).map_err(BuildError::Tls)?;
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(super::crypto_provider());
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(BuildError::Tls)?
@@ -415,7 +415,7 @@ fn is_page(response: &Response) -> bool {
 fn describe_foreign(response: &Response) -> String {
     let server = response.headers().get(reqwest::header::SERVER);
     let server = server.and_then(|server| server.to_str().ok());
-    let server = server.map(|server| format!(" ({server:.40})")).unwrap_or_default();
+    let server = server.map_or_default(|server| format!(" ({server:.40})"));
     let (origin, status) = (response.url().origin().ascii_serialization(), response.status());
     let advice = if status == StatusCode::PAYLOAD_TOO_LARGE {
         "raise its limit for request bodies"

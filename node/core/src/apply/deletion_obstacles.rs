@@ -82,7 +82,7 @@ fn describe_schemas<V: StateView>(context: &Context<'_, V>, path: &NamespacePath
             Some(SchemaBinding::Inline(text)) => text.clone(),
             Some(SchemaBinding::Stored(reference)) => {
                 let stored = context.view.schema(reference).map_err(ApplyError::Storage)?;
-                stored.map(|schema| schema.text).unwrap_or_default()
+                stored.map_or_default(|schema| schema.text)
             }
             None => continue,
         };

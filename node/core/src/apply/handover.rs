@@ -41,7 +41,7 @@ pub(super) fn check_handover<V: StateView>(
 
     let overlaps = find_overlaps(context.view, holder, deleted.iter().copied()).map_err(ApplyError::Storage)?;
     let overlap = overlaps.into_iter().find(|found| found.folder.prefix == folder.prefix);
-    let originals = overlap.map(|found| found.keys).unwrap_or_default();
+    let originals = overlap.map_or_default(|found| found.keys);
     let unsettled = stored_text::must_settle_first(&subject);
     if let Some(change) = find_unsettled(context, holder, &originals)? {
         return Err(Refusal::unsettled(&change, unsettled).into());

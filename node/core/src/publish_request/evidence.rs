@@ -185,7 +185,7 @@ impl CoveringPullRequest {
                 || (it.principal == it.login && self.members.contains_key(&it.login))
         });
         let current = people.map(|approval| {
-            let mut groups = &approval.groups & &forge.map(|it| it.groups_of(&approval.principal)).unwrap_or_default();
+            let mut groups = &approval.groups & &forge.map_or_default(|it| it.groups_of(&approval.principal));
             groups.extend(self.members.get(&approval.login).into_iter().flatten().cloned());
             ForgeApproval {
                 groups,

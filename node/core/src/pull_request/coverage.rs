@@ -85,7 +85,7 @@ impl Baseline {
             };
             changes.insert(change.key.clone(), baseline);
         }
-        let submitted_at = request.steps.first().map(|step| step.at).unwrap_or_default();
+        let submitted_at = request.steps.first().map_or_default(|step| step.at);
         let oldest = Timestamp::from_millis(submitted_at.as_millis().saturating_sub(MAX_AGE_MS));
         let values = request
             .changes()

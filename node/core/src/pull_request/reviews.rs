@@ -74,7 +74,7 @@ impl ReviewContext<'_> {
             ));
         }
 
-        let opener = Some(&pull.author).filter(|_| !pull.is_by_content);
+        let opener = (!pull.is_by_content).then_some(&pull.author);
         let authors = || opener.into_iter().chain(pushers);
         let contributors = self.names_of(authors().chain(&pull.committers));
         let unknown_author = authors().find_map(|user| {
@@ -242,8 +242,7 @@ impl ReviewContext<'_> {
 
     fn team_groups(&self, login: &Principal) -> BTreeSet<Principal> {
         self.directory
-            .map(|it| it.groups_of(self.forge, login))
-            .unwrap_or_default()
+            .map_or_default(|it| it.groups_of(self.forge, login))
     }
 
     /// Maps an account to a person by alias or team. The error completes a sentence that starts with its name.

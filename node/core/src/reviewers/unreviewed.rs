@@ -124,7 +124,7 @@ fn may_act_alone(
     author: &Actor,
 ) -> bool {
     let governs_alone = || {
-        let root = lineage.last().map(std::slice::from_ref).unwrap_or_default();
+        let root = lineage.last().map_or_default(std::slice::from_ref);
         identity.owner.is_some() && is_authorized(iter_lineage(root), author, Action::Govern)
     };
     match request.subject {

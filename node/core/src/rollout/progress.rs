@@ -163,7 +163,7 @@ impl Rollout {
         for change in self.changes.iter_mut().filter(|it| it.is_running()) {
             change.state = state.clone();
         }
-        let since = self.attempt.take().map(|it| it.since).unwrap_or_default();
+        let since = self.attempt.take().map_or_default(|it| it.since);
         self.attempt = self.resume_paused().then(|| Attempt {
             id: index,
             since,

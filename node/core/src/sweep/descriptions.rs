@@ -69,7 +69,7 @@ impl Row {
         };
         if let Some(key) = &key {
             let entry = view.entry(&namespace, key)?;
-            edit_meta(&mut entry.map(|entry| entry.meta).unwrap_or_default(), &mut note);
+            edit_meta(&mut entry.map_or_default(|entry| entry.meta), &mut note);
         } else if let Some(current) = view.namespace(&namespace)? {
             edit_settings(&mut current.settings.clone(), &mut note);
         }

@@ -256,7 +256,7 @@ fn request_texts(request: &mut PublishRequest) -> Vec<(Part, &mut String)> {
         Subject::Key(spec) => spec.reason.as_mut(),
         Subject::Governance(change) => {
             if let GovernanceChange::Settings(change) = change.as_mut() {
-                Some(&mut change.loosens).filter(|_| has_own_summary)
+                has_own_summary.then_some(&mut change.loosens)
             } else {
                 None
             }

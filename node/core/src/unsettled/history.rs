@@ -225,7 +225,7 @@ impl<'v, V: StateView> History<'v, V> {
             return Ok(Arc::clone(known));
         }
         let entry = self.view.described_entry(namespace, key)?;
-        let outcomes = Arc::new(entry.map(|entry| entry.outcomes).unwrap_or_default());
+        let outcomes = Arc::new(entry.map_or_default(|entry| entry.outcomes));
         self.cache.outcomes.insert(id, Arc::clone(&outcomes));
         Ok(outcomes)
     }

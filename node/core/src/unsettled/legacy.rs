@@ -193,7 +193,7 @@ fn add_parts(value: &Value, path: &str, parts: &mut Parts) {
         }
         Value::Array(items) => items.iter().for_each(|item| add_parts(item, path, parts)),
         Value::String(text) => {
-            let empty = Some("").filter(|_| text.trim().is_empty());
+            let empty = text.trim().is_empty().then_some("");
             for line in text
                 .lines()
                 .map(str::trim_end)

@@ -96,7 +96,7 @@ impl Recording {
     }
 
     fn start_log(&mut self, source: &str) {
-        let entries = self.logs.last().map(|log| log.entries.clone()).unwrap_or_default();
+        let entries = self.logs.last().map_or_default(|log| log.entries.clone());
         let source = source.to_owned();
         self.logs.push(Log { source, entries });
     }

@@ -270,8 +270,7 @@ impl ScenarioRunner {
             .result
             .as_ref()
             .err()
-            .map(ToString::to_string)
-            .unwrap_or_default();
+            .map_or_default(ToString::to_string);
         let name = request_option("called=").or((verb == "syncs").then_some(target.as_str()));
         if let (Some(name), Some(id)) = (name, request_of(&applied)) {
             self.names.insert(name.to_owned(), id);

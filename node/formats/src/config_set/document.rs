@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use granit_parser::ScalarStyle;
+use granit_parser::ScalarKind;
 use serde_json::{Number, Value as Json};
 
 use crate::limits;
@@ -142,7 +142,7 @@ impl<'a> Source<'a> {
             Err(self
                 .at(node)
                 .error("Kustomize turns U+0085 into a space; use jsonValues"))
-        } else if let Value::Styled(_, ScalarStyle::Folded) = &node.value {
+        } else if let Value::Styled(_, ScalarKind::Folded) = &node.value {
             // It also folds any text that a patch puts in its place.
             Err(self
                 .at(node)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use granit_parser::{Event, ScalarStyle, StructureStyle};
+use granit_parser::{Event, ScalarKind, StructureStyle};
 
 use crate::syntax::{self, SyntaxError};
 
@@ -36,16 +36,16 @@ fn check_scalars(text: &str) -> Result<(), SyntaxError> {
         let line = span.start.line();
         if matches!(
             event,
-            Event::SequenceStart(StructureStyle::Flow, ..) | Event::MappingStart(StructureStyle::Flow, ..)
+            Event::SequenceStart { style: StructureStyle::Flow, .. } | Event::MappingStart { style: StructureStyle::Flow, .. }
         ) {
             flow_depth += 1;
-        } else if matches!(event, Event::SequenceEnd | Event::MappingEnd) {
+        } else if matches!(event, Event::SequenceEnd { .. } | Event::MappingEnd { .. }) {
             flow_depth = flow_depth.saturating_sub(1);
         }
         let Some((value, style)) = event.scalar() else {
             continue;
         };
-        if style == ScalarStyle::Plain && flow_depth > 0 && value.contains('?') {
+        if style.kind() == ScalarKind::Plain && flow_depth > 0 && value.contains('?') {
             return Err(SyntaxError::new(
                 line,
                 "kubectl refuses an unquoted ? inside [ ] or { }; quote the text",
@@ -53,7 +53,7 @@ fn check_scalars(text: &str) -> Result<(), SyntaxError> {
         }
         let range = span.start.byte_offset().zip(span.end.byte_offset());
         let written = range.and_then(|(start, end)| text.get(start..end)).unwrap_or_default();
-        if style == ScalarStyle::DoubleQuoted && written.replace(r"\\", "").contains(r"\/") {
+        if style.kind() == ScalarKind::DoubleQuoted && written.replace(r"\\", "").contains(r"\/") {
             return Err(SyntaxError::new(line, r"kubectl does not know the escape \/; write /"));
         }
     }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::json::pointer_token;
-use granit_parser::ScalarStyle;
+use granit_parser::ScalarKind;
 use serde_json::{Map, Value as Json};
 
 use super::document::{find_template_action, items, resolve_boolean_or_number, text_member};
@@ -203,7 +203,7 @@ impl Converter<'_> {
             Value::Null | Value::Bytes(_) => Ok(Json::Null),
             Value::Bool(value) | Value::YamlBool(_, value) => Ok(Json::Bool(*value)),
             Value::Number(number) => resolve_plain(&number.source_text).map_err(error),
-            Value::Styled(text, ScalarStyle::Plain) => resolve_plain(text).map_err(error),
+            Value::Styled(text, ScalarKind::Plain) => resolve_plain(text).map_err(error),
             Value::Text(text) | Value::Styled(text, _) | Value::Date(text) => Ok(text.as_str().into()),
 
             Value::List(items) => {
@@ -263,7 +263,7 @@ impl Converter<'_> {
 }
 
 fn find_retyping(value: &Value) -> Option<Retyped> {
-    let Value::Styled(written, ScalarStyle::Plain) = value else {
+    let Value::Styled(written, ScalarKind::Plain) = value else {
         return None;
     };
     let (sent, retyped) = match resolve_plain(written).ok()? {

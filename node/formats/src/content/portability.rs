@@ -6,7 +6,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use granit_parser::{ScalarStyle, StrInput, TokenType};
+use granit_parser::{ScalarKind, StrInput, TokenType};
 use jsonc_parser::tokens::Token;
 use jsonc_parser::{Scanner, ScannerOptions};
 use toml_parser::lexer::TokenKind;
@@ -125,9 +125,9 @@ fn find_repeated_anchor(text: &str) -> Option<Finding> {
     let mut anchors = BTreeSet::new();
     for token in granit_parser::Scanner::new(StrInput::new(text)) {
         let (span, kind) = token.ok()?.into_parts();
-        if matches!(kind, TokenType::DocumentStart | TokenType::DocumentEnd) {
+        if matches!(kind, TokenType::DocumentStart { .. } | TokenType::DocumentEnd { .. }) {
             anchors.clear();
-        } else if let TokenType::Anchor(name) = kind
+        } else if let TokenType::Anchor { name, .. } = kind
             && !anchors.insert(name)
         {
             return Some((
@@ -157,7 +157,7 @@ fn find_yaml_tab(text: &str) -> Option<Finding> {
             return Some(finding);
         }
         gap_start = scalar.end;
-        if style == ScalarStyle::Plain {
+        if style.kind() == ScalarKind::Plain {
             // Most parsers accept tabs after an unquoted value, where they often align comments.
             gap_start = text.len() - text.get(scalar.end..)?.trim_start_matches([' ', '\t']).len();
         }

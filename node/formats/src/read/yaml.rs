@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use granit_parser::{Event, ScalarStyle, Span, Tag};
+use granit_parser::{Event, ScalarStyle, ScalarKind, Span, Tag};
 
 use crate::limits;
 use crate::message::excerpt;
@@ -103,18 +103,18 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
             .tag()
             .map_or(Ok(false), |tag| is_string_tag(tag, line, self.dialect))?;
         let value = if let Some((text, style)) = event.scalar() {
-            if self.dialect == Dialect::Go && matches!(style, ScalarStyle::Folded | ScalarStyle::Literal) {
+            if self.dialect == Dialect::Go && matches!(style.kind(), ScalarKind::Folded | ScalarKind::Literal) {
                 self.check_block_end(span)?;
             }
             // Kustomize, Helm and kubectl differ on unquoted scalars, and Kustomize alters folded ones, so for Go these
             // stay `Styled` and the caller decides. A quoted scalar is text, unless a tag such as `!!int` says
             // otherwise.
-            if self.dialect == Dialect::Go && style == ScalarStyle::Folded {
-                Value::Styled(text.to_owned(), style)
-            } else if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
+            if self.dialect == Dialect::Go && style.kind() == ScalarKind::Folded {
+                Value::Styled(text.to_owned(), style.kind())
+            } else if is_text || (style.kind() != ScalarKind::Plain && event.tag().is_none()) {
                 Value::Text(text.to_owned())
             } else if self.dialect == Dialect::Go && resolve_plain_scalar(text) != Value::Null {
-                Value::Styled(text.to_owned(), style)
+                Value::Styled(text.to_owned(), style.kind())
             } else {
                 resolve_plain_scalar(text)
             }
@@ -123,7 +123,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
             let node = self.anchors.get(&anchor).ok_or_else(recursive)?;
             count_copy(node, line, depth, self.copied_bytes)?;
             node.value.clone()
-        } else if matches!(event, Event::SequenceStart(..)) {
+        } else if matches!(event, Event::SequenceStart { .. }) {
             let mut items = Vec::new();
             while let Some(item) = self.next_in_collection()? {
                 items.push(self.read_node(item, depth + 1)?);
@@ -134,7 +134,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
         };
 
         let mut node = Node::new(line, value);
-        if let Some((text, ScalarStyle::Literal)) = event.scalar() {
+        if let Some((text, ScalarStyle::Literal { .. })) = event.scalar() {
             // The span of a block starts after its leading empty lines.
             node.text_line = line.saturating_sub(text.len() - text.trim_start_matches('\n').len());
         }
@@ -162,7 +162,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E>
     fn read_members(&mut self, depth: usize) -> Result<Members, ParseError> {
         let (mut members, mut merged) = (Members::new(), Members::new());
         while let Some(event) = self.next_in_collection()? {
-            let is_merge = event.0.scalar() == Some(("<<", ScalarStyle::Plain));
+            let is_merge = matches!(event.0.scalar(), Some(("<<", ScalarStyle::Plain { .. })));
             // A key keeps its spelling, so `1.10` and `on` are not renamed. Only an alias has to be resolved.
             let written = event.0.scalar().map(|(text, _)| text.to_owned());
             let Node { line, value: name, .. } = self.read_node(event, depth)?;

@@ -54,7 +54,7 @@ pub(crate) fn check(text: &str) -> Result<(), ParseError> {
     let options = ParsingOptions {
         allow_dtd: has_dtd,
         nodes_limit: u32::try_from(limits::MAX_VALUES).unwrap_or(u32::MAX),
-        entity_resolver: None,
+        ..ParsingOptions::default()
     };
     Document::parse_with_options(&masked, options).map_err(|error| explain(&error, text))?;
     Ok(())

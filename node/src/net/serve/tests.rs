@@ -93,7 +93,7 @@ impl PublicPort {
     async fn whoami(&self, identity: Option<&ClientIdentity>) -> io::Result<String> {
         let mut roots = rustls::RootCertStore::empty();
         roots.add(self.server.clone()).expect("a certificate");
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(confman_api::client::crypto_provider());
         let builder = rustls::ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .expect("supported TLS versions")

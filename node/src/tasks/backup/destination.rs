@@ -117,7 +117,7 @@ impl Destination {
             return Err(invalid("the bucket is missing"));
         }
         // The client uses the process-wide crypto provider. Installing it a second time is harmless.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(confman_api::client::crypto_provider().install_default());
         let proxy = EgressProxy::from_env().map_err(|error| invalid(&error.to_string()))?;
         Ok(Self::Bucket {
             store: build_client(bucket, proxy.as_ref()).map_err(|error| invalid(&with_causes(&error)))?,

@@ -50,7 +50,7 @@ pub(crate) fn tls_client(authority: Option<&TestCa>, identity: Option<&Leaf>) ->
         let certificate = CertificateDer::from_pem_slice(authority.certificate().as_bytes());
         roots.add(certificate.expect("a certificate")).expect("a CA");
     }
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    let builder = ClientConfig::builder_with_provider(Arc::new(confman_api::client::crypto_provider()))
         .with_safe_default_protocol_versions()
         .expect("ring speaks TLS")
         .with_root_certificates(roots);

@@ -162,7 +162,7 @@ impl Ending<'_> {
         // They fail only in the topmost rollout, so that one retry releases them everywhere.
         let lineage = context.lineage(&owner.path)?;
         let above = governing_rollout(inheritance_chain(iter_lineage(&lineage)).skip(1));
-        let listed_above = above.map(|(_, above)| above.indexes(|_| true)).unwrap_or_default();
+        let listed_above = above.map_or_default(|(_, above)| above.indexes(|_| true));
         let cause = stored_text::lists_undone_values(&self.ended.name()).into();
         rollout.withdraw(&(&incomplete - &listed_above), &HeldState::Failed(cause), index);
         Ok(())

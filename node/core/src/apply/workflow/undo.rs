@@ -314,7 +314,7 @@ fn is_inherited_value_approved<V: StateView>(
     key: &ConfigKey,
 ) -> ApplyResult<bool, V> {
     let inheriting = lineage.split_first().filter(|(own, _)| own.settings.governance.inherit);
-    let ancestors = inheriting.map(|(_, ancestors)| ancestors).unwrap_or_default();
+    let ancestors = inheriting.map_or_default(|(_, ancestors)| ancestors);
     let published = request.published_index().unwrap_or(0);
     let (is_approved, later) = search(context, &request.namespace, |history, withheld| {
         // While the override is unsettled, the ancestors' changes are checked as if it did not exist. So they have

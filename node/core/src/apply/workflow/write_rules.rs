@@ -334,7 +334,6 @@ impl<'a> Write<'a> {
             };
         }
         self.published_request()
-            .map(|request| request.options)
-            .unwrap_or_default()
+            .map_or_default(|request| request.options)
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use granit_parser::ScalarStyle;
+use granit_parser::ScalarKind;
 use serde_json::Value as Json;
 
 use crate::config_set::document::{
@@ -136,7 +136,7 @@ impl<'a> Reader<'a> {
     fn read_json(&self, node: &Node) -> Result<Json, ManifestError> {
         let error = |reason: &str| self.source.at(node).error(reason);
         check_characters(node.value.scalar_text().unwrap_or_default()).map_err(error)?;
-        if let Value::Styled(text, ScalarStyle::Plain) = &node.value {
+        if let Value::Styled(text, ScalarKind::Plain) = &node.value {
             resolve_plain(text).map_err(error)
         } else if let Value::Text(text) | Value::Styled(text, _) = &node.value {
             Ok(text.as_str().into())

@@ -19,7 +19,7 @@ fn current_sentences() -> BTreeSet<String> {
             .filter(|line| !line.starts_with("//"));
         let code = lines.collect::<Vec<_>>().join("\n").replace("\\\n", "");
         let parts: Vec<&str> = code.split('"').collect();
-        for pair in parts.chunks_exact(2) {
+        for pair in parts.as_chunks::<2>().0 {
             sentences.insert(format!("{}\"{}\"", defined_name(pair[0]), pair[1]));
         }
     }

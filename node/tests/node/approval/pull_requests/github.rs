@@ -77,7 +77,7 @@ impl Github {
         description::load();
         let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
         let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());
-        let config = rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        let config = rustls::ServerConfig::builder_with_provider(Arc::new(confman_api::client::crypto_provider()))
             .with_safe_default_protocol_versions()
             .expect("the versions are known")
             .with_no_client_auth()

@@ -74,7 +74,7 @@ impl Receiver {
         let certificate: CertificateDer<'static> = generated.cert.der().clone();
         let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());
         let der = certificate.to_vec();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(confman_api::client::crypto_provider());
         let config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .expect("the versions are known")

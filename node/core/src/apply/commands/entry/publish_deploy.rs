@@ -65,8 +65,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishDep
 fn check_scope(lineage: &Lineage, command: &PublishDeploy) -> Result<(), Rejection> {
     let scopes = lineage
         .first()
-        .map(|own| DeployScopes::from_labels(&own.settings.labels))
-        .unwrap_or_default();
+        .map_or_default(|own| DeployScopes::from_labels(&own.settings.labels));
     let cause = match scopes.0.get(&command.config_map) {
         None => Some("acceptDeploys is not in effect for this ConfigMap".to_owned()),
         Some(scope) => {

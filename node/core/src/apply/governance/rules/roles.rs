@@ -141,7 +141,7 @@ pub(crate) fn check_root_admins<'a>(
     if !has_person(admins.iter().copied(), identity) {
         let detail = "only machines given, which cannot approve: add a person or a group of people";
         let reason = identity.preset.and_then(|_| identity.explain_non_person(admins));
-        let reason = reason.map(|reason| format!(". {reason}")).unwrap_or_default();
+        let reason = reason.map_or_default(|reason| format!(". {reason}"));
         Err(invalid_field(field, format!("{detail}{reason}")))?;
     }
     Ok(())
