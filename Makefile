@@ -292,8 +292,8 @@ schemathesis: build ## Fuzz the HTTP API with valid and invalid requests from it
 .PHONY: histories
 histories: prepare build ## Check the rules, a real node and the rollout planner on new random histories (SEEDS=100 of each kind and 200 of files, SEED=)
 	@$(STEP) "random histories, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) \
-	$(foreach kind,INHERITANCE READER ROLLOUT TWIN UNSETTLED,CONFMAN_$(kind)_SEEDS=$(or $(SEEDS),100)) CONFMAN_FILE_SEEDS=$(or $(SEEDS),200) \
-	cargo test --workspace --locked --no-fail-fast --lib --test node -- histories:: rollout::
+	$(foreach kind,INHERITANCE PLAIN READER ROLLOUT TWIN UNSETTLED,CONFMAN_$(kind)_SEEDS=$(or $(SEEDS),100)) CONFMAN_FILE_SEEDS=$(or $(SEEDS),200) \
+	cargo test --workspace --locked --no-fail-fast --lib --test node -- histories:: plain_law:: rollout::
 	@$(STEP) "rules and audit exports, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_LIVENESS_SEEDS=$(or $(SEEDS),100) \
 	cargo test --workspace --locked --no-fail-fast --test core --test audit
 

@@ -8,6 +8,7 @@ mod disclosure;
 mod entity_tags;
 mod final_keys;
 mod histories;
+mod plain_law;
 mod plain_view;
 mod protection;
 mod restore;

@@ -111,7 +111,7 @@ fn prepare_node(cluster_id: &str) -> Cluster {
     cluster
 }
 
-async fn new_cluster() -> (Cluster, DevUsers) {
+pub(crate) async fn new_cluster() -> (Cluster, DevUsers) {
     let mut cluster = prepare_node(&uuid::Uuid::new_v4().to_string());
     let admins = DevUsers::load(&cluster.path("")).expect("a key");
     cluster.start_node(0);
@@ -124,7 +124,7 @@ async fn new_cluster() -> (Cluster, DevUsers) {
 }
 
 /// Opens the smaller volume recorded from 0.9.0. It stays at cluster version 9 during the rollback window of an hour.
-async fn cluster_at_version_9() -> (Cluster, DevUsers) {
+pub(crate) async fn cluster_at_version_9() -> (Cluster, DevUsers) {
     let mut cluster = prepare_node("00000000-0000-4000-8000-000000075f58");
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata/0.9.0/data.tar.gz");
     let unpacked = Command::new("tar")
