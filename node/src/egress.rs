@@ -76,7 +76,7 @@ impl EgressProxy {
         let hosts = variable(WEBHOOK_HOSTS_VAR).unwrap_or_default();
         let hosts = hosts.split(',').map(str::trim).filter(|host| !host.is_empty());
         Ok(Some(Self(Arc::new(ProxySettings {
-            matcher: Matcher::builder().all(url.as_str()).no(&no_proxy).build(),
+            matcher: Matcher::builder().all(url.as_str()).no(&no_proxy).build_lossy(),
             webhook_hosts: hosts.map(parse_webhook_host).collect::<Result<_, _>>()?,
             url,
             no_proxy,

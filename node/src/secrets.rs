@@ -121,7 +121,7 @@ impl Secrets {
 
     /// The names of all loaded keys, in file order.
     pub(crate) fn key_names(&self) -> Vec<String> {
-        self.keys().map(|keys| keys.names.clone()).unwrap_or_default()
+        self.keys().map_or_default(|keys| keys.names.clone())
     }
 
     fn keys(&self) -> Result<Arc<EncryptionKeySet>, SecretError> {

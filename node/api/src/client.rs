@@ -105,7 +105,10 @@ impl ClientError {
 }
 
 /// The cryptography of every TLS connection.
-#[expect(deprecated, reason = "ring has no post-quantum key exchange, but the alternative is a second C library")]
+#[expect(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, but the alternative is a second C library"
+)]
 pub fn crypto_provider() -> rustls::crypto::CryptoProvider {
     rustls::crypto::ring::default_provider()
 }

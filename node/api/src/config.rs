@@ -290,6 +290,6 @@ mod tests {
             ..version(ConfigValue::from_text("x").expect("small enough"))
         };
         assert!(!write_value_view(&tombstone, &mut bytes));
-        assert_eq!(bytes, [] as [u8; 0]);
+        assert!(bytes.is_empty());
     }
 }

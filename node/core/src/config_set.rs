@@ -200,8 +200,7 @@ pub fn classify_write(
         published,
         listed.chain(new.leftovers.iter().map(String::as_str)),
     );
-    let (authors, replaced) = stored
-        .map_or_default(|stored| track_authors(stored, new, &deletes, username));
+    let (authors, replaced) = stored.map_or_default(|stored| track_authors(stored, new, &deletes, username));
     let others: BTreeSet<_> = authors
         .iter()
         .chain(new.on_behalf_of)

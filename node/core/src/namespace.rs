@@ -260,8 +260,7 @@ impl NamespaceSettings {
     /// The rules of the namespace's rollouts and watch.
     pub fn rollout_settings(&self) -> RolloutSettings {
         let label = self.labels.get(SAFEGUARDS_LABEL);
-        label
-            .map_or_default(|text| self.rollout_settings_cache.get(text))
+        label.map_or_default(|text| self.rollout_settings_cache.get(text))
     }
 
     /// Takes over the text in which `stored` holds the same rollout rules. Another text would count as a change, and

@@ -485,7 +485,7 @@ mod tests {
         let original = value();
         let mut erased = original.clone();
         erased.erase();
-        assert_eq!(erased.canonical_bytes(), []);
+        assert!(erased.canonical_bytes().is_empty());
         assert_eq!(erased.digest(), original.digest());
         assert_eq!(Arc::strong_count(&original.canonical), 1);
         assert_eq!(original, value());

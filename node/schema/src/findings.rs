@@ -331,7 +331,7 @@ impl Validation<'_> {
             for reading in readings {
                 for error in errors(self.root(reading)) {
                     let key = reading.key_at(error.instance_path().as_str());
-                    let look_up_rules = || key.as_deref().map(self.rules).unwrap_or_default();
+                    let look_up_rules = || key.as_deref().map_or_default(self.rules);
                     let rules = rules_by_key.entry(key.clone()).or_insert_with(look_up_rules);
                     let mut faults = to_faults(object, reading, key.as_deref(), rules, &error);
                     if let Some(key) = &key

@@ -386,7 +386,7 @@ impl<'a> SchemaGraph<'a> {
         let base = within.base_uri();
 
         // Several resources may have one URI only if they are equal.
-        let same_uri = self.resources.get(base.as_str()).map(Vec::as_slice).unwrap_or_default();
+        let same_uri = self.resources.get(base.as_str()).map_or_default(Vec::as_slice);
         let is_different = |other: &Value| !std::ptr::eq(other, json) && other != json;
         let differs = || same_uri.iter().copied().any(is_different);
         let known = self.ambiguity_cache.entry((std::ptr::from_ref(json), same_uri.len()));

@@ -76,10 +76,7 @@ impl AuthSource for StateAuthSource {
         {
             return Arc::clone(&cached.identity);
         }
-        let approved = cluster
-            .as_ref()
-            .map(|cluster| cluster.identity.clone())
-            .unwrap_or_default();
+        let approved = cluster.as_ref().map_or_default(|cluster| cluster.identity.clone());
         let merged = match &mounted {
             Some(mounted) => mounted.add_to(approved),
             None => approved,

@@ -38,7 +38,7 @@ impl FailedDeploys {
     pub(crate) fn list(&self, now: Timestamp) -> Vec<FailedDeploy> {
         let newest = self.newest.lock();
         let recent = newest.as_ref().filter(|report| report.is_recent(now));
-        recent.map(|report| report.deploys.clone()).unwrap_or_default()
+        recent.map_or_default(|report| report.deploys.clone())
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {

@@ -228,9 +228,7 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                         value.map(ConfigValue::digest) == failure.digest && failure.digest != last_good.digest;
                     let edits = self.history.failed_edits(provider, key, failure)?;
                     let edits = edits.filter(|_| !is_secret() && value.is_some() && !failure.are_edits_delivered);
-                    let mut remains = edits
-                        .map(|edits| Remains::find(&edits, value, good.as_ref()))
-                        .unwrap_or_default();
+                    let mut remains = edits.map_or_default(|edits| Remains::find(&edits, value, good.as_ref()));
                     remains.is_kept |= is_same;
                     repeated.push((provider.clone(), failure.clone(), remains));
                 }

@@ -368,7 +368,7 @@ impl Validator {
             Intent::default(),
             &|_| true,
         )?;
-        Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
+        Ok(verdict.map_or_default(|verdict| verdict.violations))
     }
 
     /// Returns the verdict on publishing `edit`, including the warnings that refuse it. `actor` is the

@@ -509,9 +509,7 @@ fn name_needed(unsettled: &Unsettled) -> Violation {
 fn name_conflicting(unsettled: &Unsettled) -> Violation {
     let keys = list_keys(&unsettled.change);
     let id = unsettled.change.request_id.as_ref();
-    let undo = id
-        .map(|id| format!(", or run `kubectl confman undo {id}` first"))
-        .unwrap_or_default();
+    let undo = id.map_or_default(|id| format!(", or run `kubectl confman undo {id}` first"));
     remark(format!(
         "invalid only beside an unsettled change; replace its keys ({keys}){undo}: {unsettled}"
     ))

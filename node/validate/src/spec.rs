@@ -136,7 +136,7 @@ impl Validator {
         let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
         // With `Intent::ending`, the views of rollouts are checked by leaving this request's change out of them.
         let ended = WithheldChange::for_request(&request);
-        let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
+        let intent = ended.as_ref().map_or_default(Intent::ending);
         self.build_verdict(
             view,
             &request.namespace,

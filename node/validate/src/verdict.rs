@@ -194,7 +194,7 @@ impl Validator {
 /// change set `key_rules`. `Verdict::rules_for` reads both.
 fn set_key_rules(verdict: &mut Verdict, mut rules: Vec<(&ConfigKey, KeyRules)>) {
     if rules.len() == 1 {
-        verdict.rules = rules.pop().map(|(_, rules)| rules).unwrap_or_default();
+        verdict.rules = rules.pop().map_or_default(|(_, rules)| rules);
         return;
     }
     let marked = rules.into_iter().filter(|(_, rules)| *rules != KeyRules::default());

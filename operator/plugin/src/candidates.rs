@@ -59,7 +59,7 @@ pub(crate) fn undoable_requests() -> Vec<CompletionCandidate> {
         // The latest changes are enough, and the list of all published requests can be long.
         let (root, paging) = (NamespacePath::root(), Paging::default());
         let page = nodes.client.list_activity(&root, None, None, &paging).await;
-        let changes = page.map(|page| page.items).unwrap_or_default();
+        let changes = page.map_or_default(|page| page.items);
         let requests = changes.into_iter().filter_map(|change| change.request);
         requests
             .filter(|request| !request.undone)

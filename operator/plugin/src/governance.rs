@@ -300,11 +300,11 @@ impl GovernanceDiff {
         let held = review.and_then(|review| review.waiting.as_ref());
         Ok(Self {
             loosened_settings: loosened.unwrap_or_default(),
-            settings_diff: difference.map(format_unified).unwrap_or_default() + &format_review_settings(found),
+            settings_diff: difference.map_or_default(format_unified) + &format_review_settings(found),
             effective_changes: inheritance::effective_lines(found),
             reason: reason.unwrap_or_default().to_owned(),
             approvals: approvals.unwrap_or_default(),
-            hold_reason: held.map(|held| held.message.clone()).unwrap_or_default(),
+            hold_reason: held.map_or_default(|held| held.message.clone()),
             fetch_error: None,
             unknown_content: found.unknown_content.clone(),
             is_truncated: false,

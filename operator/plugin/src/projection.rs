@@ -59,9 +59,5 @@ fn inner_key(projection: &Projection, key: &ConfigKey) -> Option<ConfigKey> {
 }
 
 fn key_prefix(projection: &Projection) -> String {
-    projection
-        .folder
-        .as_ref()
-        .map(|folder| format!("{folder}/"))
-        .unwrap_or_default()
+    projection.folder.as_ref().map_or_default(|folder| format!("{folder}/"))
 }

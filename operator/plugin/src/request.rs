@@ -133,7 +133,7 @@ pub(crate) fn check_reviewed_digest(name: &str, reviewed: Option<&str>, digest: 
 
 pub(crate) fn request_age(object: &PublishRequest, now: Timestamp) -> String {
     let created = object.creation_timestamp();
-    created.map(|created| format_age(now, created.0)).unwrap_or_default()
+    created.map_or_default(|created| format_age(now, created.0))
 }
 
 /// Formats the request's target as `NAMESPACE/KEY` or `NAMESPACE (3 keys)`, or as `NAMESPACE (1 of 3 keys)` if the

@@ -40,7 +40,7 @@ impl TargetCluster {
 
     pub(crate) fn group_patterns(cluster: &ConfmanCluster) -> Vec<String> {
         let identity = cluster.spec.identity.as_ref();
-        identity.map(|identity| identity.groups.clone()).unwrap_or_default()
+        identity.map_or_default(|identity| identity.groups.clone())
     }
 }
 

@@ -54,7 +54,7 @@ impl Signer {
     pub fn current_key_id(&self) -> String {
         let keys = self.keys.read();
         let current = keys.current_key(now());
-        current.map(|pair| pair.public.key_id.clone()).unwrap_or_default()
+        current.map_or_default(|pair| pair.public.key_id.clone())
     }
 
     /// Returns when the newest key expires. Nothing can be signed after that unless a new key is created.

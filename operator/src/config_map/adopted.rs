@@ -100,7 +100,7 @@ pub(crate) fn overwritten_at(map: &ConfigMap) -> Timestamp {
             .filter(|time| *time >= written_at)
             .min()
             .unwrap_or(written_at),
-        None => map.creation_timestamp().map(|time| time.0).unwrap_or_default(),
+        None => map.creation_timestamp().map_or_default(|time| time.0),
     }
 }
 

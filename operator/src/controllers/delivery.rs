@@ -85,9 +85,7 @@ pub(super) async fn add_to_request_status(
         .stores
         .namespaces
         .get(&ObjectRef::new(name).within(&object.namespace().unwrap_or_default()));
-    let descendants = own
-        .map(|own| monitored_descendants(&own, &context.stores))
-        .unwrap_or_default();
+    let descendants = own.map_or_default(|own| monitored_descendants(&own, &context.stores));
 
     // The nodes record the expiry of a temporary change as an undo in their own name.
     let has_expired = request
@@ -155,7 +153,7 @@ pub(super) async fn add_to_request_status(
     let condition = Vec::from_iter(report.as_ref().map(DeliveryReport::condition));
     let condition = conditions::merge(old, &condition, status.observed_generation, &conditions::now());
     status.conditions.extend(condition);
-    status.delivery = report.map(|report| report.workloads).unwrap_or_default();
+    status.delivery = report.map_or_default(|report| report.workloads);
     Ok(expired_in_queue)
 }
 
@@ -237,7 +235,7 @@ fn apply_report(report: Option<DeliveryReport>, old: &[Condition], status: &mut 
     }
     let added = conditions::merge(old, &desired, status.observed_generation, &conditions::now());
     status.conditions.extend(added);
-    status.delivery = report.map(|report| report.workloads).unwrap_or_default();
+    status.delivery = report.map_or_default(|report| report.workloads);
 }
 
 /// Returns the final report from a `ConfigSet`'s `old` status, if `next` still describes the same edit.

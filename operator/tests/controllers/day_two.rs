@@ -114,14 +114,14 @@ pub(crate) async fn patch_cluster_spec(world: &World, spec: Value) {
 }
 
 /// Returns the cluster if its latest spec is fully applied, otherwise its status.
-pub(crate) async fn check_settled(world: &World, members: usize) -> Result<ConfmanCluster, ConfmanClusterStatus> {
+pub(crate) async fn check_settled(world: &World, members: usize) -> Result<ConfmanCluster, Box<ConfmanClusterStatus>> {
     let cluster = world.cluster().await;
     let status = cluster.status.clone().unwrap_or_default();
     let is_current = status.observed_generation == cluster.metadata.generation;
     if is_current && has_condition(&status.conditions, "Ready", "True") && status.members.len() == members {
         Ok(cluster)
     } else {
-        Err(status)
+        Err(Box::new(status))
     }
 }
 

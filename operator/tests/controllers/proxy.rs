@@ -273,7 +273,7 @@ fn request_label(request: &Request) -> String {
     let segments = request.uri().path().split('/');
     let mut parts = segments.skip_while(|part| *part != "namespaces").skip(2);
     let (resource, subresource) = (parts.next().unwrap_or("other"), parts.nth(1));
-    let below = subresource.map(|name| format!("/{name}")).unwrap_or_default();
+    let below = subresource.map_or_default(|name| format!("/{name}"));
     format!("{} {resource}{below}", request.method())
 }
 

@@ -198,7 +198,7 @@ fn projection_of(file: &str) -> Value {
 async fn config_map_is_created_with_its_first_values_which_need_no_opt_in() {
     for has_rollout in [false, true] {
         let world = World::bootstrapped(1, json!({})).await;
-        let rollout = Some(deploy(&world, json!({})).await).filter(|_| has_rollout);
+        let rollout = has_rollout.then_some(deploy(&world, json!({})).await);
         world.create_request("first", "ada", "v1").await;
         let projections = json!([projection_of("api-version"), {"configMapName": "whole", "format": "json"}]);
         world

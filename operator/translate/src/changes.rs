@@ -206,7 +206,7 @@ fn write_value_diff(before: Option<DiffSide>, after: Option<DiffSide>, writer: &
         }
     }
     let has_numbers = before.iter().chain(&after).any(|side| side.is_file);
-    let lines = |side: Option<DiffSide>| side.map(|side| side.lines).unwrap_or_default();
+    let lines = |side: Option<DiffSide>| side.map_or_default(|side| side.lines);
     write_line_diff(&lines(before), &lines(after), has_numbers, writer);
 }
 

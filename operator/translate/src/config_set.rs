@@ -266,10 +266,7 @@ pub fn find_write_kind(
 /// edit.
 pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
     let options = valid_options(spec).map(|options| options.without_past_schedule(now));
-    let (entries, published) = (
-        sorted_entries(spec),
-        stored.map(to_status).unwrap_or_default().published_keys,
-    );
+    let (entries, published) = (sorted_entries(spec), stored.map_or_default(to_status).published_keys);
     let (listed, leftovers) = (entries.iter().map(|(_, entry)| &entry.key), leftovers(stored, spec));
     let edit = NewEdit {
         deletes: rules::keys_to_prune(spec.prunes(), published, listed.chain(&leftovers).map(String::as_str)),

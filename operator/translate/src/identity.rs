@@ -142,7 +142,7 @@ fn issuer_json(field: &str, given: &Issuer) -> Result<Value, FieldError> {
     };
 
     let optional = [
-        ("algorithms", Some(json!(algorithms)).filter(|_| !algorithms.is_empty())),
+        ("algorithms", (!algorithms.is_empty()).then(|| json!(algorithms))),
         ("usernameClaim", username_claim.as_ref().map(|claim| json!(claim))),
         ("subjects", subjects.map(|subjects| json!(subjects))),
         ("keys", keys),

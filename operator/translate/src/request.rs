@@ -190,7 +190,7 @@ fn parse_value(field_path: &str, spec: &ChangeSpec) -> Result<ConfigValue, Field
     } else if let Some(address) = &spec.secret_ref {
         in_field(&field("secretRef"), ConfigValue::from_reference(address))
     } else {
-        let value = spec.value.as_ref().map(ToString::to_string).unwrap_or_default();
+        let value = spec.value.as_ref().map_or_default(ToString::to_string);
         parse_json_value(&field("value"), &value)
     }
 }

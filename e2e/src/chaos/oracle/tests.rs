@@ -133,7 +133,7 @@ fn lost_write_is_detected() {
     let overwritten = [put((0, 1), "a", written(1)), put((2, 3), "b", unknown())];
     let evidence = check_history(&overwritten, &build_state(&[Some("b")]));
     // Another write holds that log position, so one of the two was acknowledged with the wrong version.
-    assert_ne!(evidence.violations, [] as [chaos::oracle::Violation; 0]);
+    assert!(!evidence.violations.is_empty());
 }
 
 #[test]

@@ -241,8 +241,7 @@ impl ReviewContext<'_> {
     }
 
     fn team_groups(&self, login: &Principal) -> BTreeSet<Principal> {
-        self.directory
-            .map_or_default(|it| it.groups_of(self.forge, login))
+        self.directory.map_or_default(|it| it.groups_of(self.forge, login))
     }
 
     /// Maps an account to a person by alias or team. The error completes a sentence that starts with its name.

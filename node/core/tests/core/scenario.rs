@@ -266,11 +266,7 @@ impl ScenarioRunner {
             return "committed".to_owned();
         };
         let applied = self.world.propose_idempotent(command, idempotency);
-        self.refusal = applied
-            .result
-            .as_ref()
-            .err()
-            .map_or_default(ToString::to_string);
+        self.refusal = applied.result.as_ref().err().map_or_default(ToString::to_string);
         let name = request_option("called=").or((verb == "syncs").then_some(target.as_str()));
         if let (Some(name), Some(id)) = (name, request_of(&applied)) {
             self.names.insert(name.to_owned(), id);

@@ -36,7 +36,13 @@ fn check_scalars(text: &str) -> Result<(), SyntaxError> {
         let line = span.start.line();
         if matches!(
             event,
-            Event::SequenceStart { style: StructureStyle::Flow, .. } | Event::MappingStart { style: StructureStyle::Flow, .. }
+            Event::SequenceStart {
+                style: StructureStyle::Flow,
+                ..
+            } | Event::MappingStart {
+                style: StructureStyle::Flow,
+                ..
+            }
         ) {
             flow_depth += 1;
         } else if matches!(event, Event::SequenceEnd { .. } | Event::MappingEnd { .. }) {

@@ -200,7 +200,7 @@ fn is_kustomization(path: &str) -> bool {
 }
 
 fn patch_entries(kustomization: &Node) -> &[Node] {
-    kustomization.member("patches").map(items).unwrap_or_default()
+    kustomization.member("patches").map_or_default(items)
 }
 
 fn find_config_set(node: &Node) -> Option<&Node> {

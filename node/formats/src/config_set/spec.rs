@@ -44,7 +44,7 @@ impl<'a> Spec<'a> {
     }
 
     fn record_origins(&mut self, source: Source<'a>, document: &Node) {
-        for (field, node) in document.member("spec").map(members).unwrap_or_default() {
+        for (field, node) in document.member("spec").map_or_default(members) {
             self.origins.insert(vec![field.clone()], source.at(node));
             for (key, node) in members(node) {
                 self.origins.insert(vec![field.clone(), key.clone()], source.at(node));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use granit_parser::{Event, ScalarStyle, ScalarKind, Span, Tag};
+use granit_parser::{Event, ScalarKind, ScalarStyle, Span, Tag};
 
 use crate::limits;
 use crate::message::excerpt;

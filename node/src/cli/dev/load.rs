@@ -86,8 +86,8 @@ fn import(files: &[File], options: &Options) -> anyhow::Result<Values> {
 }
 
 fn describe(message: &Message) -> String {
-    let line = message.line.map(|line| format!(":{line}")).unwrap_or_default();
-    let key = message.key.as_ref().map(|key| format!("{key}: ")).unwrap_or_default();
+    let line = message.line.map_or_default(|line| format!(":{line}"));
+    let key = message.key.as_ref().map_or_default(|key| format!("{key}: "));
     let fixes = message.fixes.iter().map(|fix| {
         let value = fix.value.unwrap_or("VALUE");
         format!("; --import-option {}={value} {}", fix.option, fix.effect)

@@ -114,7 +114,7 @@ impl RequestContext {
     /// The same path as [`Self::path`], followed by the original query string.
     pub(crate) fn path_and_query(&self) -> String {
         let target = self.head.uri.path_and_query();
-        target.map(ToString::to_string).unwrap_or_default()
+        target.map_or_default(ToString::to_string)
     }
 
     pub fn head(&self) -> &Parts {
@@ -269,7 +269,7 @@ fn decode_separators(uri: &Uri) -> Option<Uri> {
     if path == encoded {
         return None;
     }
-    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+    let query = uri.query().map_or_default(|query| format!("?{query}"));
     (path + &query).parse().ok()
 }
 

@@ -13,7 +13,7 @@ use crate::time::now;
 pub(crate) fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
     check_login_token(caller, |token| {
         token.check_fresh(now())?;
-        let target = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
+        let target = head.uri.path_and_query().map_or_default(ToString::to_string);
         let header = |name: &str| Some(String::from_utf8_lossy(head.headers.get(name)?.as_bytes()).into_owned());
         token.check_head(&RequestHead::new(head.method.as_str(), target, header))
     })

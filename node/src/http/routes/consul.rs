@@ -234,7 +234,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     // may have deleted the key.
     let has_values = rendered.status.is_success() && query.shape != Shape::Keys;
     // Listing the keys does not fetch a change.
-    let served = Some(&query.served).filter(|_| query.shape != Shape::Keys);
+    let served = (query.shape != Shape::Keys).then_some(&query.served);
     // Trying a folder that is not there, as Spring does, makes no one a reader of the namespace above it.
     let is_empty_folder = query.pattern.is_prefix && !rendered.status.is_success();
     let missing = query.missing.as_ref().filter(|_| is_empty_folder);

@@ -185,7 +185,7 @@ pub async fn list_namespaces(app: &App, ctx: &RequestContext) -> Result<Response
         if path.is_none() && object.is_none() {
             return items_response(namespaces.values().map(AsRef::as_ref).collect::<Vec<_>>());
         }
-        let claimed = object.map(|object| view.claimed_namespaces(object)).unwrap_or_default();
+        let claimed = object.map_or_default(|object| view.claimed_namespaces(object));
         let selected: BTreeSet<&str> = claimed.iter().map(NamespacePath::as_str).chain(path).collect();
         let found = selected.into_iter().filter_map(|path| namespaces.get(path));
         items_response(found.map(AsRef::as_ref).collect::<Vec<&ConfigNamespace>>())

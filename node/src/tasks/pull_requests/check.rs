@@ -203,9 +203,7 @@ fn load_inputs(view: &SnapshotView<'_>, id: &RequestId) -> std::result::Result<O
         pinned_id: namespace.pinned_repository_id(),
         approvers: approvals.filter_map(|it| it.login.name.parse().ok()).collect(),
         source,
-        teams: forge
-            .map(|(_, forge)| TeamUse::of(&request, &lineage, forge))
-            .unwrap_or_default(),
+        teams: forge.map_or_default(|(_, forge)| TeamUse::of(&request, &lineage, forge)),
         forge: forge.map(|(_, forge)| forge.clone()),
         baseline: Baseline::load(view, &request, &namespace)?.map_err(CheckError::NotCovered),
     }))

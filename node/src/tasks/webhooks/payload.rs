@@ -111,7 +111,7 @@ impl EventDetails {
         // The event's comment becomes the `cause` only if Confman wrote it, since a body never has a user's comment.
         // That is the case for what the operator or the leader does by itself, and for the start of an activation's
         // comment.
-        let options = workflow.map(|workflow| workflow.options).unwrap_or_default();
+        let options = workflow.map_or_default(|workflow| workflow.options);
         let is_by_leader = options.expires_after.is_some() && audit_event.actor.principal == Principal::nodes();
         let is_activation = options.standby.is_some() && event == WebhookEvent::Published;
         let is_by_operator = workflow.is_some() && audit_event.actor.principal == Principal::operator();

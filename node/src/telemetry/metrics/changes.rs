@@ -55,7 +55,7 @@ impl ChangeMetrics {
             let claim = path
                 .self_and_ancestors()
                 .find_map(|owner| state.namespace(&owner)?.claim.clone());
-            let team = claim.map(|claim| claim.kubernetes_namespace).unwrap_or_default();
+            let team = claim.map_or_default(|claim| claim.kubernetes_namespace);
             let gauge = self.last_change.get_or_create(&[(LABEL, team)]);
             gauge.set(gauge.get().max(time.as_millis() / 1000));
         }

@@ -105,9 +105,7 @@ fn describe_failure(
     names: &dyn RequestNames,
 ) -> String {
     let request = failure.request_id.as_ref().filter(|_| may_name(owner));
-    let request = request
-        .map(|id| format!(" (request {})", names.name(id)))
-        .unwrap_or_default();
+    let request = request.map_or_default(|id| format!(" (request {})", names.name(id)));
     let rollout = if may_name(&failure.rollout) {
         failure.rollout.as_str()
     } else {

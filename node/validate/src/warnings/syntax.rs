@@ -102,7 +102,7 @@ pub(super) fn merge_remains_warning(
         return None;
     }
     let (name, new) = (put.key.as_str(), put.value.canonical_bytes());
-    let old = old.map(ConfigValue::canonical_bytes).unwrap_or_default();
+    let old = old.map_or_default(ConfigValue::canonical_bytes);
     check_new_markers(new, old)
         .or_else(|| check_repeats(name, new).filter(|_| check_repeats(name, old).is_none()))
         .map(|problem| problem.into_warning(put, is_secret))

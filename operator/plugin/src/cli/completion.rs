@@ -42,7 +42,7 @@ fn render_candidates(words: Vec<OsString>) -> Result<String, Failure> {
         if value.starts_with('-') && !wants_options {
             continue;
         }
-        let help = candidate.get_help().map(ToString::to_string).unwrap_or_default();
+        let help = candidate.get_help().map_or_default(ToString::to_string);
         let help = help.lines().next().unwrap_or_default();
         lines.extend([&value, "\t", help, "\n"]);
     }

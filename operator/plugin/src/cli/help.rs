@@ -159,7 +159,7 @@ fn render_group(root: &Command, job: &str, examples: &[&str]) -> String {
         let name = example.split(' ').next().unwrap_or_default();
         if name != previous {
             let about = root.find_subcommand(name).and_then(Command::get_about);
-            let about = about.map(ToString::to_string).unwrap_or_default();
+            let about = about.map_or_default(ToString::to_string);
             // Writing to a string does not fail.
             let _ = write!(
                 text,

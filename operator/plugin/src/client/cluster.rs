@@ -97,10 +97,7 @@ impl Connection {
     /// cluster-wide.
     pub(crate) async fn list_all_clusters(&self) -> Vec<ConfmanCluster> {
         let all = Api::<ConfmanCluster>::all(self.client.clone());
-        all.list(&ListParams::default())
-            .await
-            .map(|list| list.items)
-            .unwrap_or_default()
+        all.list(&ListParams::default()).await.map_or_default(|list| list.items)
     }
 }
 

@@ -237,7 +237,7 @@ impl Connection {
     pub(crate) async fn namespaces_in_use(&self) -> BTreeSet<String> {
         let all = Api::<ConfigNamespace>::all(self.client.clone());
         let found = all.list_metadata(&ListParams::default()).await;
-        let objects = found.map(|list| list.items).unwrap_or_default();
+        let objects = found.map_or_default(|list| list.items);
         objects.iter().filter_map(kube::ResourceExt::namespace).collect()
     }
 

@@ -82,7 +82,7 @@ async fn print_changes(
     let items = read_changes(args, nodes, location).await?;
     options.output.print(&Listing { items: &items }, || {
         if items.is_empty() {
-            let since = args.since.map(|time| format!(" since {time}")).unwrap_or_default();
+            let since = args.since.map_or_default(|time| format!(" since {time}"));
             let verb = match &args.author {
                 Some(author) => format!("was changed by {}", sanitize(author)),
                 None => "has changed".to_owned(),

@@ -98,7 +98,7 @@ async fn print_log(options: &Options, backend: &Backend, path: Option<&str>, arg
     }
     let events = found?;
     if events.is_empty() {
-        let kind = args.kind.map(|kind| format!("{kind} ")).unwrap_or_default();
+        let kind = args.kind.map_or_default(|kind| format!("{kind} "));
         let message = format!("there is no {kind}event of {} that you may see", location.path());
         return Err(FailureKind::NotFound.with_message(message));
     }

@@ -147,9 +147,7 @@ fn next_step(request: &PublishRequestView, later_name: Option<&str>) -> String {
         None => {
             // The first action that takes a published change back, such as an undo or a revert, is the quickest.
             let way_back = request.actions.iter().find(|open| open.action.is_way_back());
-            way_back
-                .map(|open| actions::describe(open, false).trim_end().to_owned())
-                .unwrap_or_default()
+            way_back.map_or_default(|open| actions::describe(open, false).trim_end().to_owned())
         }
     }
 }
@@ -214,7 +212,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
                     published_message(object, &status),
                     standby::expiry_clause(crate::request::outcome::expires_at(object))
                 ),
-                until.map(undo).unwrap_or_default(),
+                until.map_or_default(undo),
             )
         }
 

@@ -240,8 +240,7 @@ async fn decide(
             shell_quote(target),
             body.request
                 .as_ref()
-                .map(|id| format!(" --request {}", request_argument(seen, id.as_str())))
-                .unwrap_or_default(),
+                .map_or_default(|id| format!(" --request {}", request_argument(seen, id.as_str()))),
             if body.full { " --full" } else { "" }
         )
     } else if view.decided.is_empty() {

@@ -55,7 +55,7 @@ fn render_tree(root: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String
 }
 
 fn render_subtree(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&KeyView>>, text: &mut String) {
-    let keys = branches.get(path).map(Vec::as_slice).unwrap_or_default();
+    let keys = branches.get(path).map_or_default(Vec::as_slice);
     let children: Vec<_> = branches
         .keys()
         .filter(|child| nearest_ancestor(child, branches) == Some(path))

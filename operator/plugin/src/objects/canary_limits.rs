@@ -13,7 +13,7 @@ pub(crate) struct Limit {
 pub(crate) fn find(workload: &Workload, restarts: bool) -> Vec<Limit> {
     let spec = workload.spec();
     let containers = spec["template"]["spec"]["containers"].as_array();
-    let containers = containers.map(Vec::as_slice).unwrap_or_default();
+    let containers = containers.map_or_default(Vec::as_slice);
     let replicas = workload.replicas();
     let mut limits = Vec::new();
     match containers.iter().find(|it| it["readinessProbe"].is_object()) {

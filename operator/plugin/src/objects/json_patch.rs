@@ -55,8 +55,7 @@ impl JsonPatch {
             self.resource.kind.to_lowercase(),
             shell_quote(&self.name),
             self.field_manager
-                .map(|name| format!(" --field-manager {name}"))
-                .unwrap_or_default(),
+                .map_or_default(|name| format!(" --field-manager {name}")),
             shell_quote(&json!(operations).to_string())
         )
     }

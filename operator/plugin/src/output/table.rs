@@ -27,7 +27,7 @@ pub(crate) struct Cell {
 
 impl Cell {
     pub(crate) fn optional(value: Option<impl ToString>) -> Self {
-        value.map(|value| value.to_string()).unwrap_or_default().into()
+        value.map_or_default(|value| value.to_string()).into()
     }
 
     pub(crate) fn styled(text: impl AsRef<str>, style: Style) -> Self {

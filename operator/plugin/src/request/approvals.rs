@@ -41,7 +41,7 @@ impl ApprovalDetails {
         let (view, review) = (request.pull_requests.as_ref(), request.review.as_ref());
         let pulls: Vec<_> = view.iter().flat_map(|view| &view.items).map(to_status).collect();
         let check = view.map(|view| (view.state, view.message.as_deref().unwrap_or_default()));
-        let rules = review.map(|review| review.unmet_rules.as_slice()).unwrap_or_default();
+        let rules = review.map_or_default(|review| review.unmet_rules.as_slice());
         let native = review.and_then(|review| review.native_approvals_missing);
         let missing = rules
             .iter()

@@ -16,8 +16,7 @@ pub(crate) fn of_request(request: &PublishRequestView) -> &[CarrierView] {
     request
         .delivery
         .as_ref()
-        .map(|delivery| delivery.carriers.as_slice())
-        .unwrap_or_default()
+        .map_or_default(|delivery| delivery.carriers.as_slice())
 }
 
 /// Formats a warning for each carrier, followed by the action that the nodes offer for it.

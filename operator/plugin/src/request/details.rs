@@ -220,10 +220,7 @@ fn format_comments(comments: &[CommentView], own: &RequestId, revisions: &[Revis
         comment,
     } in &comments[omitted..]
     {
-        let subject = key
-            .as_ref()
-            .map(|key| format!(" on {}", key.shown()))
-            .unwrap_or_default();
+        let subject = key.as_ref().map_or_default(|key| format!(" on {}", key.shown()));
         let revision = if request_id == own {
             String::new()
         } else {

@@ -83,7 +83,7 @@ impl RequestDiff {
         // The plan of an open erasure says the same in words.
         let diff = diff.filter(|_| request.state.is_final() || erasure::body_of(request).is_none());
         Self {
-            text: diff.map(changes::render_full).unwrap_or_default() + &format_review_settings(request),
+            text: diff.map_or_default(changes::render_full) + &format_review_settings(request),
             effective: inheritance::effective_lines(request),
             truncation_reason: None,
         }
@@ -159,7 +159,7 @@ async fn full_diff_from_nodes(
     let found = fetch_request(connection, object, namespace).await?;
     let claimed_digest = object.status.as_ref().and_then(|status| status.digest.clone());
     let found = found.filter(|found| Some(found.digest.to_string()) == claimed_digest);
-    let effective = found.as_ref().map(inheritance::effective_lines).unwrap_or_default();
+    let effective = found.as_ref().map_or_default(inheritance::effective_lines);
     match found.and_then(|found| found.review?.diff) {
         Some(diff) if !diff.truncated => Ok(RequestDiff {
             text: changes::render_full(&diff),

@@ -258,9 +258,7 @@ pub(crate) fn standby_message(object: &PublishRequest) -> Option<String> {
 
 fn undo_hint(object: &PublishRequest, status: &PublishRequestStatus) -> String {
     let until = status.undo_until.as_ref().filter(|_| is_undoable(object));
-    until
-        .map(|until| format!("; it can be undone until {until}"))
-        .unwrap_or_default()
+    until.map_or_default(|until| format!("; it can be undone until {until}"))
 }
 
 pub(crate) fn published_message(object: &PublishRequest, status: &PublishRequestStatus) -> String {

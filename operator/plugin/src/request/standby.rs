@@ -19,5 +19,5 @@ pub(crate) fn available_message(request: &str, name: &str, prefix: &str) -> Stri
 
 /// Returns a suffix such as `; it expires at …`; empty for a change that stays.
 pub(crate) fn expiry_clause(end: Option<Timestamp>) -> String {
-    end.map(|end| format!("; it expires at {end}")).unwrap_or_default()
+    end.map_or_default(|end| format!("; it expires at {end}"))
 }

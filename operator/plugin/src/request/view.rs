@@ -260,12 +260,11 @@ pub(crate) fn format_object_table(objects: &[PublishRequest], now: Timestamp) ->
                 .status
                 .as_ref()
                 .filter(|_| !request::is_lost(object))
-                .map(approvals)
-                .unwrap_or_default(),
+                .map_or_default(approvals),
             requester: requester(object).to_owned(),
             age: Some(request_age(object, now)),
             reason: object.spec.reason.as_deref(),
-            pull_requests: object.status.as_ref().map(pull_requests).unwrap_or_default(),
+            pull_requests: object.status.as_ref().map_or_default(pull_requests),
         }
     }))
 }

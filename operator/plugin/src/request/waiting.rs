@@ -97,11 +97,7 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
         RolloutChangeState::RollingOut | RolloutChangeState::Unknown => false,
         RolloutChangeState::Baking => return None,
         RolloutChangeState::Failed => {
-            let why = change
-                .message
-                .as_ref()
-                .map(|why| format!(" ({why})"))
-                .unwrap_or_default();
+            let why = change.message.as_ref().map_or_default(|why| format!(" ({why})"));
             return Some(format!(
                 "{name} {}{why}. To take it back or retry, see: {KUBECTL_CONFMAN} rollout status {target}",
                 describe_failure(view, change)
@@ -129,7 +125,7 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
 
     let promote = format!("{KUBECTL_CONFMAN} rollout promote {target}");
     let Some(attempt) = &view.attempt else {
-        let blocked = view.blocked.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
+        let blocked = view.blocked.as_ref().map_or_default(|why| format!(" ({why})"));
         return Some(if has_kubernetes && blocked.is_empty() {
             format!("{name} rolls out next. If the operator is down, a reviewer can start it: {promote}")
         } else {

@@ -308,7 +308,7 @@ fn role_name(role: MemberRole) -> &'static str {
 fn member_statuses(observed: &Observed, old: &[Member]) -> Vec<Member> {
     let Some(most_current) = most_current_status(&observed.node_statuses) else {
         let status = observed.cluster.status.as_ref();
-        return status.map(|status| status.members.clone()).unwrap_or_default();
+        return status.map_or_default(|status| status.members.clone());
     };
     let member = |ordinal: usize| {
         let node = observed.nodes.get(ordinal)?;

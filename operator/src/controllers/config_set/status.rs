@@ -55,15 +55,13 @@ pub(super) fn compute_status(
             .current_request
             .as_ref()
             .and_then(|current| current.status.as_ref());
-        next.warnings = request_status.map(|status| status.warnings.clone()).unwrap_or_default();
-        next.effective = request_status
-            .map(|status| status.effective.clone())
-            .unwrap_or_default();
+        next.warnings = request_status.map_or_default(|status| status.warnings.clone());
+        next.effective = request_status.map_or_default(|status| status.effective.clone());
 
         // The pull requests of the last edit, and their verification, stay in the status after its request is deleted.
         let kept = (old.request == next.request).then_some((&old.pull_requests, &old.conditions));
         let evidence = request_status.map(|it| (&it.pull_requests, &it.conditions)).or(kept);
-        next.pull_requests = evidence.map(|(pulls, _)| pulls.clone()).unwrap_or_default();
+        next.pull_requests = evidence.map_or_default(|(pulls, _)| pulls.clone());
         verification =
             evidence.and_then(|(_, conditions)| pull_request_condition(conditions, request_status.is_some()));
 

@@ -177,6 +177,6 @@ pub(super) fn add_descendants(
     Some(DeliveryReport {
         reason: own.as_ref().map_or(worst.reason, |it| it.reason.max(worst.reason)),
         message: messages.join("; "),
-        workloads: own.map(|it| it.workloads).unwrap_or_default(),
+        workloads: own.map_or_default(|it| it.workloads),
     })
 }

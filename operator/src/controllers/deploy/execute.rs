@@ -161,7 +161,7 @@ pub(super) async fn sync_copies(
         else {
             continue;
         };
-        let created_at = existing.creation_timestamp().map(|time| time.0).unwrap_or_default();
+        let created_at = existing.creation_timestamp().map_or_default(|time| time.0);
         let written = writer
             .write_copy(plan_copy(shared, &name, Some(existing)), shared)
             .await;

@@ -93,9 +93,9 @@ impl Store {
         Self {
             progress,
             permanent: views.iter().map(content::permanent_files).collect(),
-            temporary: views.last().map(content::temporary_files).unwrap_or_default(),
+            temporary: views.last().map_or_default(content::temporary_files),
             is_busy: changes.any(|change| change.state != RolloutChangeState::Failed && change.deployed_to.is_none()),
-            rollout: state.map(|state| Rollout::of(&state.view)).unwrap_or_default(),
+            rollout: state.map_or_default(|state| Rollout::of(&state.view)),
         }
     }
 }

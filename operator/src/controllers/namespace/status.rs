@@ -33,12 +33,10 @@ pub(super) fn compute_status(
     let path = &observed.object.spec.path;
 
     // Argo CD and Flux must go on with a first install, so a missing workload stalls only once it blocks the rollout.
-    let missing = describe_missing(&old)
-        .map(|text| format!("; {text}"))
-        .unwrap_or_default();
-    let unfinished = moving::continue_command(&observed.object)
-        .map(|command| format!("; the move of a workload to it is unfinished, so continue with `{command}`"))
-        .unwrap_or_default();
+    let missing = describe_missing(&old).map_or_default(|text| format!("; {text}"));
+    let unfinished = moving::continue_command(&observed.object).map_or_default(|command| {
+        format!("; the move of a workload to it is unfinished, so continue with `{command}`")
+    });
     let obstacles = describe_deletion_obstacles(synced);
     let ready_conditions = |revision: u64| {
         Reason::Declared
@@ -168,7 +166,7 @@ fn apply_sync_result(
     let relayed_reviews = if synced.has_unsigned_reviews { &[] } else { reviews };
     let review = synced.request.as_ref().and_then(|request| request.review.as_ref());
     status.governance = pending.map(|pending| PendingGovernance {
-        unmet_rules: review.map(unmet_rules).unwrap_or_default(),
+        unmet_rules: review.map_or_default(unmet_rules),
         ..to_status(pending, relayed_reviews, &synced.refused_reviews)
     });
     status.refused_reviews.clone_from(&synced.refused_reviews);

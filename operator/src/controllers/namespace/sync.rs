@@ -126,7 +126,7 @@ pub(super) async fn sync_namespace(
             // wait for admission.
             Err(Error::Unsigned { .. }) if matches!(result, DeclareResult::Rejected(..)) => {
                 has_unsigned_reviews = true;
-                status.map(|status| status.refused_reviews.clone()).unwrap_or_default()
+                status.map_or_default(|status| status.refused_reviews.clone())
             }
             relayed => relayed?,
         };
@@ -196,9 +196,7 @@ fn has_accepted_rollout_settings(observed: &Observed) -> bool {
         return false;
     };
     let accepted = namespaces.iter().find(|declared| declared.path.as_str() == spec.path);
-    let accepted = accepted
-        .map(|declared| declared.settings.rollout_settings())
-        .unwrap_or_default();
+    let accepted = accepted.map_or_default(|declared| declared.settings.rollout_settings());
     let Ok(desired) = translate::reader_rollout::rollout_settings(spec) else {
         return false;
     };

@@ -287,7 +287,7 @@ fn state_conditions(observed: &Observed, request: &PublishRequestView, obstacle:
         .and_then(|step| step.comment.clone())
         .map(|comment| format!(": {comment}"));
     let closed_by = |prefix: &str| {
-        let actor = last_step.map(|step| step.actor.to_string()).unwrap_or_default();
+        let actor = last_step.map_or_default(|step| step.actor.to_string());
         format!("{prefix} {actor}{}", comment.unwrap_or_default())
     };
 
@@ -359,7 +359,7 @@ fn temporary_conditions(request: &PublishRequestView) -> Option<Vec<ConditionSpe
         }
         let (until, longest) = (temporary.available_until?, temporary.duration);
         let freeze = request.review.as_ref().and_then(|review| review.waiting.as_ref());
-        let freeze = freeze.map(|it| format!("; {}", it.message)).unwrap_or_default();
+        let freeze = freeze.map_or_default(|it| format!("; {}", it.message));
         let cause = Reason::Standby.with(format!(
             "until {until}, a reviewer can activate it for up to {longest} with `kubectl confman activate \
              {name}`{freeze}"

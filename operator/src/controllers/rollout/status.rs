@@ -33,7 +33,7 @@ pub(super) struct RolloutProgress {
 pub(super) fn in_cluster(mut stored: WatchProgress, object: &ConfigNamespace, cluster_id: &str) -> WatchProgress {
     let mut copies = Vec::new();
     if stored.cluster_id != cluster_id {
-        copies = stored.rollout.map(|own| own.copies).unwrap_or_default();
+        copies = stored.rollout.map_or_default(|own| own.copies);
         let mut workloads = stored.workloads;
         workloads.retain(|workload| workload.restart.iter().any(|restart| !restart.config_maps.is_empty()));
         stored = WatchProgress {

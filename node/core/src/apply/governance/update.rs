@@ -129,7 +129,9 @@ pub(super) fn check_update<V: StateView>(
     ancestors: &Lineage,
 ) -> ApplyResult<(), V> {
     let cluster = context.cluster()?;
-    let before = cluster.has(Feature::ComposableSettings).then_some(&current.settings.governance);
+    let before = cluster
+        .has(Feature::ComposableSettings)
+        .then_some(&current.settings.governance);
     let (path, after) = (&current.path, &settings.governance);
     check_workflow_in_hierarchy(
         context,

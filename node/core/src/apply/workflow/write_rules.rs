@@ -333,7 +333,6 @@ impl<'a> Write<'a> {
                 ..with_defaults(spec.options, self.target.lineage, false)
             };
         }
-        self.published_request()
-            .map_or_default(|request| request.options)
+        self.published_request().map_or_default(|request| request.options)
     }
 }

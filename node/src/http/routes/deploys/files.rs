@@ -54,9 +54,7 @@ impl Plan {
         };
 
         let own = view.namespaces().get(namespace);
-        let scopes = own
-            .map(|own| DeployScopes::from_labels(&own.settings.labels))
-            .unwrap_or_default();
+        let scopes = own.map_or_default(|own| DeployScopes::from_labels(&own.settings.labels));
         // The state machine refuses a `ConfigMap` or key that is out of scope. Such files must not be compared with the
         // stored values here.
         let Some(scope) = scopes.0.get(&request.config_map) else {

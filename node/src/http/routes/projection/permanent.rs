@@ -51,7 +51,7 @@ impl ServedView<'_> {
         let mut permanent = PermanentVersions::new();
         // The longest path is the projected namespace. The others are its ancestors.
         let own = self.layers.iter().max_by_key(|path| path.as_str().len());
-        let ancestry = own.map(|own| lineage(view.namespaces(), own)).unwrap_or_default();
+        let ancestry = own.map_or_default(|own| lineage(view.namespaces(), own));
         let withheld = withheld_from_config_maps(&ancestry);
         // Collect the keys that may have a temporary change. A temporarily deleted key has no version in the view, so
         // it is found among the described keys: those whose stored entry says more than their live version.

@@ -235,7 +235,7 @@ fn apply(
 
     // The edit does not apply. The merge only serves to name the members that conflict.
     let merged = after.and_then(|ours| merge(key, before, ours, theirs));
-    let members = merged.map(|merged| merged.conflicts.join(", ")).unwrap_or_default();
+    let members = merged.map_or_default(|merged| merged.conflicts.join(", "));
     Err(if members.is_empty() {
         whole("the target has another value than the one that the request replaced")
     } else {

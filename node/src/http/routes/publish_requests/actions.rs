@@ -457,8 +457,7 @@ impl ActionFinder {
         let name = stored.as_ref().and_then(object_name);
         let flag = request
             .as_ref()
-            .map(|id| format!(" --request {}", request_name(id, name.as_deref())))
-            .unwrap_or_default();
+            .map_or_default(|id| format!(" --request {}", request_name(id, name.as_deref())));
         Ok(Some(ActionView {
             action: kind,
             namespace: path.clone(),

@@ -39,7 +39,7 @@ pub(super) fn indirect_changes(
     let is_visible = |path: &_| current_layers.contains(path) || may_read(path);
     let mut listed = Vec::new();
     let requested: BTreeMap<_, _> = request.changes().map(|change| (change.key, change)).collect();
-    let views = Some(own).filter(|_| effect.is_governance()).into_iter();
+    let views = effect.is_governance().then_some(own).into_iter();
     let views = views.chain(effect.descendants().iter().filter(|view| !view.has_no_overrides()));
     for view in views.filter(|view| is_visible(view.path())) {
         let is_own = view.path() == own.path();

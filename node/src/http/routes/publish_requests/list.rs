@@ -195,7 +195,7 @@ impl RequestListQuery {
         // An approver rule that names the caller can involve them in a request of an ancestor. No index finds those
         // requests once they are closed, so the whole subtree is scanned.
         let lists_closed = !self.is_open_only() && !self.is_active;
-        let whole = Some(&self.subtree).filter(|_| lists_closed && !naming.roots().is_empty());
+        let whole = (lists_closed && !naming.roots().is_empty()).then_some(&self.subtree);
         let roots = with_role.roots().iter().chain(naming.roots()).chain(whole);
         let subtrees = Subtrees::new(roots).within(&self.subtree);
 
@@ -299,7 +299,7 @@ impl RequestListQuery {
         limit: usize,
     ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
         let readable = ReadableSubtree::find(view, &self.actor, &self.subtree);
-        let roots = readable.map(|it| it.roots).unwrap_or_default();
+        let roots = readable.map_or_default(|it| it.roots);
         let (own, cluster) = (
             OwnRequests::find(view, &roots, &self.actor.person.principal)?,
             view.cluster()?,

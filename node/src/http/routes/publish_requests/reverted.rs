@@ -37,7 +37,7 @@ pub(super) fn target_of(view: &SnapshotView<'_>, request: &PublishRequest) -> Re
         let Some(id) = previous.filter(|_| target.is_none()) else {
             break;
         };
-        (target, previous) = view.request(&id)?.as_ref().map(links).unwrap_or_default();
+        (target, previous) = view.request(&id)?.as_ref().map_or_default(links);
     }
     Ok(target)
 }

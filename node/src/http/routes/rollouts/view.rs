@@ -260,8 +260,7 @@ fn explain_wait(
 
         let revertible = needed.request_id.as_ref().filter(|_| needed.has_failed());
         let revert = revertible
-            .map(|id| format!(", which `kubectl confman revert {}` takes out", names.arguments(id)))
-            .unwrap_or_default();
+            .map_or_default(|id| format!(", which `kubectl confman revert {}` takes out", names.arguments(id)));
         return Some(format!(
             "it includes values of an earlier change{revert}: {}",
             Unsettled::in_rollout(own, needed).describe(names)

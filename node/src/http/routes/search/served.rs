@@ -56,9 +56,7 @@ pub(super) fn list(
 
         let is_for_everyone = rollout.attempt.as_ref().is_some_and(|attempt| attempt.is_for_everyone);
         for reader in readers {
-            let mut nearer = reader
-                .map(|path| inheritance_layers(namespaces, path))
-                .unwrap_or_default();
+            let mut nearer = reader.map_or_default(|path| inheritance_layers(namespaces, path));
             nearer.retain(|layer| layer.is_below(namespace));
 
             // The running changes reach some applications first, so until they reach all, both views are served.

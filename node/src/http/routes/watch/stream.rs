@@ -283,7 +283,7 @@ fn opening_frame(start: WatchStart) -> Bytes {
 }
 
 fn format_event(id: Option<&str>, name: &str, data: &impl Serialize) -> Bytes {
-    let id = id.map(|id| format!("id: {id}\n")).unwrap_or_default();
+    let id = id.map_or_default(|id| format!("id: {id}\n"));
     let data = serde_json::to_string(data).expect("views serialise to memory");
     format!("{id}event: {name}\ndata: {data}\n\n").into()
 }

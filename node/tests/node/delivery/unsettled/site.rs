@@ -382,7 +382,7 @@ fn answer(response: &HttpResponse) -> Answer {
 }
 
 pub(super) fn items(list: &Value) -> &[Value] {
-    list.as_array().map(Vec::as_slice).unwrap_or_default()
+    list.as_array().map_or_default(Vec::as_slice)
 }
 
 pub(super) fn temporary(values: Value) -> Value {

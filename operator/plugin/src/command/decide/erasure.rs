@@ -73,6 +73,6 @@ pub(super) async fn run(
     }
 
     let end = sanitize(&Box::pin(await_end(nodes, request, input.timeout)).await?);
-    let kept = plan.as_ref().map(Plan::render_kept).unwrap_or_default();
+    let kept = plan.as_ref().map_or_default(Plan::render_kept);
     output.print_aside(&format!("{id}: {end}\n{kept}Rotate the secret, if you have not.\n"))
 }

@@ -370,11 +370,8 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     planned.needs_admin = review.is_some_and(|review| review.needs_admin);
 
     let diff = review.and_then(|review| review.diff.as_ref());
-    let heading = request
-        .key
-        .map(|key| format!(" /{}\n", key.shown()))
-        .unwrap_or_default();
-    planned.diff = heading + &diff.map(changes::render_full).unwrap_or_default();
+    let heading = request.key.map_or_default(|key| format!(" /{}\n", key.shown()));
+    planned.diff = heading + &diff.map_or_default(changes::render_full);
     if diff.is_some_and(|diff| diff.truncated) {
         planned
             .notes

@@ -13,7 +13,7 @@ const MAX_MARKDOWN_CHARS: usize = 50_000;
 
 impl ObjectPlan {
     fn title(&self) -> String {
-        let path = self.path.as_ref().map(|path| format!(" ({path})")).unwrap_or_default();
+        let path = self.path.as_ref().map_or_default(|path| format!(" ({path})"));
         sanitize(&format!("{} {}{path}", self.kind, self.name)).replace(['\n', '`'], " ")
     }
 

@@ -105,7 +105,7 @@ fn check_unused(view: &EncryptionKeysView, name: &str) -> Result<String, Failure
         )));
     }
     let current = view.items.iter().find(|key| key.current);
-    Ok(current.map(|key| key.name.clone()).unwrap_or_default())
+    Ok(current.map_or_default(|key| key.name.clone()))
 }
 
 /// Returns the key file without the line of `name`. Errors never quote the file.

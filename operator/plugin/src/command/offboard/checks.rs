@@ -101,7 +101,7 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
         return Vec::from_iter(has_own_rollout.then(|| advice.to_owned()));
     }
 
-    let mut found = rollout.map(|view| unfinished_changes(team, view)).unwrap_or_default();
+    let mut found = rollout.map_or_default(|view| unfinished_changes(team, view));
     let follow = format!("{KUBECTL_CONFMAN} rollout status {path}");
     if !found.is_empty() || status.is_some_and(has_unfinished_projection) {
         found.push(format!(

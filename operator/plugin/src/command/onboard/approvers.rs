@@ -22,7 +22,7 @@ use crate::rbac::TEAM_ROLES;
 
 /// Adds the root admins' bindings to the manifests of a team that has no reviewers of its own.
 pub(super) fn add_manifests(input: &Input, state: &State, plan: &mut Plan) -> Result<(), Failure> {
-    let subjects = state.cluster.as_ref().map(people).unwrap_or_default();
+    let subjects = state.cluster.as_ref().map_or_default(people);
     let has_reviewers = plan.manifests.iter().any(|it| it["roleRef"]["name"] == REVIEWER_ROLE);
     if has_reviewers || subjects.is_empty() || input.is_unreviewed || !input.args.binds_roles() {
         return Ok(());

@@ -239,7 +239,7 @@ fn require_same_values(
     listed: &BTreeMap<String, ConfigValue>,
 ) -> Result<(), Failure> {
     let projected = state.config_maps.get(&input.projection_name());
-    let projected = projected.map(adoption::entries).unwrap_or_default();
+    let projected = projected.map_or_default(adoption::entries);
     let differing = sources.entries.iter().filter_map(|(key, (bytes, map))| {
         // A key is compared with the set that lists it. If none does, or it has drifted, the projected value counts.
         let is_current = !state

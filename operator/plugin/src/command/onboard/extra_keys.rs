@@ -26,7 +26,7 @@ pub(super) fn check(
     let (references, secrets) = (pod_template::config_maps(&workload), pod_template::secrets(&workload));
     check_optional_keys(&references, sources, projected_keys)?;
     let values_of = |name: &str| -> Values<'_> {
-        let entries = state.config_maps.get(name).map(adoption::entries).unwrap_or_default();
+        let entries = state.config_maps.get(name).map_or_default(adoption::entries);
         entries
             .into_iter()
             .map(|(key, bytes)| (key.to_owned(), Some(bytes)))

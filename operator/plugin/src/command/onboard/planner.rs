@@ -78,7 +78,7 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     // `keys` are all that `NAME-live` will have. `extra_keys::check` fails if the additional ones would change what the
     // workload reads.
     let mut keys = listed_keys(&set);
-    keys.extend(projected.map(adoption::entries).unwrap_or_default().keys());
+    keys.extend(projected.map_or_default(adoption::entries).keys());
     plan.notes.extend(extra_keys::check(
         state,
         workload,

@@ -152,7 +152,7 @@ fn find<'v>(list: &'v [Value], name: &str) -> Option<(usize, &'v Value)> {
 }
 
 pub(super) fn items(list: &Value) -> &[Value] {
-    list.as_array().map(Vec::as_slice).unwrap_or_default()
+    list.as_array().map_or_default(Vec::as_slice)
 }
 
 fn text(value: &Value) -> &str {

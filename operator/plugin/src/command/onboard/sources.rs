@@ -32,7 +32,7 @@ impl Sources<'_> {
 
     /// Returns the keys whose value `map` lacks, byte for byte.
     pub(super) fn keys_missing_from(&self, map: Option<&ConfigMap>) -> Vec<String> {
-        let found = map.map(adoption::entries).unwrap_or_default();
+        let found = map.map_or_default(adoption::entries);
         let missing = self
             .entries
             .iter()

@@ -146,7 +146,7 @@ impl Report<'_> {
         } else if let Some(observed) = &view.observed {
             let age = format_age(self.now, to_jiff(observed.at));
             let message = observed.message.as_ref().filter(|_| observed.revision == view.revision);
-            let message = message.map(|text| format!(": {text}")).unwrap_or_default();
+            let message = message.map_or_default(|text| format!(": {text}"));
             fields.push(("Operator:", format!("reported {age} ago{message}")));
         }
         fields.extend(view.blocked.clone().map(|why| ("Blocked:", why)));
@@ -217,8 +217,7 @@ impl Report<'_> {
     fn change_name(&self, change: &RolloutChangeView) -> String {
         let name = change
             .id()
-            .map(|id| request_argument(self.view, id.as_str()))
-            .unwrap_or_default();
+            .map_or_default(|id| request_argument(self.view, id.as_str()));
         if let Some(standby) = change.standby {
             return format!("{standby} ({name})");
         }

@@ -51,16 +51,11 @@ pub(super) fn format_finding(finding: &Finding) -> String {
         message,
         ..
     } = finding;
-    let object = finding
-        .object
-        .as_ref()
-        .map(|object| format!("{object}: "))
-        .unwrap_or_default();
+    let object = finding.object.as_ref().map_or_default(|object| format!("{object}: "));
     let template = finding
         .template
         .as_ref()
-        .map(|template| format!(" (from {template})"))
-        .unwrap_or_default();
+        .map_or_default(|template| format!(" (from {template})"));
     escape_unprintable(&format!("{file}:{line}: {severity}: {object}{message}{template}"))
 }
 

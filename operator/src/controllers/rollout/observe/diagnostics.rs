@@ -45,7 +45,7 @@ async fn list_events(events: &Api<Event>, uid: &str) -> Vec<Event> {
     let params = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
     let found = events.list(&params).await;
     let found = found.inspect_err(|error| tracing::debug!(%error, "cannot list Events"));
-    let mut found = found.map(|list| list.items).unwrap_or_default();
+    let mut found = found.map_or_default(|list| list.items);
     found.sort_by_key(|event| event.last_timestamp.as_ref().map(|at| at.0));
     found
 }

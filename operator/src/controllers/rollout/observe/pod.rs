@@ -77,7 +77,7 @@ pub(crate) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
         uid: pod.uid().unwrap_or_default(),
         addresses: own_addresses(pod, &status),
         restart_annotation: pod.annotations().get(ROLLOUT_RESTART_ANNOTATION).cloned(),
-        config_maps: pod.spec.as_ref().map(referenced_config_maps).unwrap_or_default(),
+        config_maps: pod.spec.as_ref().map_or_default(referenced_config_maps),
         is_lost: is_lost(pod, &status, now) || is_unreported(&status, now),
         is_recovering: false,
         is_scheduled: pod.spec.iter().any(|spec| spec.node_name.is_some()),

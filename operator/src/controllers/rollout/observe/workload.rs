@@ -28,7 +28,7 @@ pub(crate) fn describe(workload: &Workload) -> facts::Workload {
         .update_blocker()
         .filter(|_| workload.kind != WorkloadKind::Rollout);
     let annotation = |metadata: &ObjectMeta, name: &str| metadata.annotations.as_ref()?.get(name).cloned();
-    let references = template.spec.as_ref().map(references).unwrap_or_default();
+    let references = template.spec.as_ref().map_or_default(references);
     let mounted = references.iter().filter(|reference| reference.is_refreshed);
     let read_at_start = references.iter().filter(|reference| reference.is_read_at_start);
 

@@ -316,9 +316,7 @@ impl World {
             workload.stored = status.restart.unwrap_or_default();
         }
         let report = delivery::namespace_report(&self.status);
-        let delivery = report
-            .map(|report| format!("{:?}: {}", report.reason, report.message))
-            .unwrap_or_default();
+        let delivery = report.map_or_default(|report| format!("{:?}: {}", report.reason, report.message));
         if delivery != self.delivery {
             self.note(&delivery);
             self.delivery = delivery;

@@ -92,7 +92,7 @@ impl Deploys {
             Event::SiblingWaits { is_deployed, now } => self.join_sibling(is_deployed, now),
             Event::RetryBlocked(cause) => {
                 // Under another ID, the nodes' rollout no longer decides on it, and is withdrawn.
-                self.try_again(self.block.as_ref().map(Block::end).unwrap_or_default());
+                self.try_again(self.block.as_ref().map_or_default(Block::end));
                 self.enter(Phase::Undone(format!(
                     "it has failed before, and its next canary was blocked: {cause}"
                 )));

@@ -241,7 +241,7 @@ fn edit_of_a_large_file_can_be_pending_and_is_merged_by_line() {
     let mut map = adopted(&old);
     apply(&mut map, &new, Arrival::AtOnce);
     project(&mut map, &files(&[("a", &format!("{text}\nswitch"))]), &old);
-    assert!(content_of(&map) == files(&[("a", &format!("new\n{text}\nswitch"))]));
+    assert_eq!(content_of(&map), files(&[("a", &format!("new\n{text}\nswitch"))]));
     project(&mut map, &old, &old);
     assert!(content_of(&map).eq(&new), "the deploy was reverted");
 }

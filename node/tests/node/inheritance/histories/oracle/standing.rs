@@ -36,7 +36,7 @@ impl Oracle {
 
     pub(super) fn permanent_entry(&self, path: Path, key: Key) -> Entry {
         let permanent = self.newest_first(path, key).find(|change| !change.is_temporary());
-        permanent.map(|change| change.entry).unwrap_or_default()
+        permanent.map_or_default(|change| change.entry)
     }
 
     /// Returns the current `state` with the values that it has once all temporary changes have ended.

@@ -179,7 +179,7 @@ fn published_files<'s>(input: &Input, state: &'s State) -> Files<'s> {
 fn flat_files<'s>(input: &Input, state: &'s State, name: &str) -> Files<'s> {
     let is_flat = is_own_projection(input, state, name) && !has_folder(state, name);
     let projected = state.config_maps.get(name).filter(|_| is_flat);
-    projected.map(adoption::entries).unwrap_or_default()
+    projected.map_or_default(adoption::entries)
 }
 
 fn has_folder(state: &State, config_map: &str) -> bool {

@@ -88,7 +88,7 @@ impl<'a> Simulation<'a> {
             let is_incomplete = declared.writers.iter().any(|writer| self.refused.contains(&writer.id));
             for violation in violations {
                 let pointer = violation.pointer.as_str();
-                let key = split_key(pointer).map(|(key, _)| key).unwrap_or_default();
+                let key = split_key(pointer).map_or_default(|(key, _)| key);
                 let owner = find_owner(&owners, &lineage, &key);
                 // The view lacks the new values of a refused object, which may well have fixed this.
                 if owner.map_or(is_incomplete, |owner| self.refused.contains(&owner.id)) {

@@ -278,7 +278,7 @@ impl Confman {
         let (mut adopted, mut held) = (Vec::new(), Vec::new());
         for name in self.names() {
             let found = kubernetes.config_maps.get(&name);
-            let mut metadata = found.map(|map| map.metadata.clone()).unwrap_or_default();
+            let mut metadata = found.map_or_default(|map| map.metadata.clone());
             metadata.name = Some(name.clone());
             if found.is_none() {
                 held.extend(hold::listed(&self.owner, &name).cloned());
