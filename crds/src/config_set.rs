@@ -124,7 +124,7 @@ impl ConfigSetSpec {
             let names = |keys: &[String]| keys.iter().any(|name| name == key);
             names(&edit.leftovers) || (edit.renewals.is_none() && !names(&edit.deletes))
         };
-        self.prune.is_none() && self.edit.as_ref().is_some_and(spares)
+        self.prune.is_none() && self.edit.as_ref().is_none_or(spares)
     }
 
     /// Whether the set asks for the deletion of `key` once no set lists it.

@@ -62,10 +62,13 @@ impl crate::ConfigNamespace {
     pub fn is_effective(&self, projection: &Projection) -> bool {
         // The status spells out the default, so a projection that lacks it there was accepted without inherited values.
         let mut accepted = self.status.iter().flat_map(|status| &status.projections);
-        let has_own_view = |it: &Projection| it.config_map_name == projection.config_map_name && it.effective.is_none();
-        projection
-            .effective
-            .unwrap_or_else(|| projection.accept_deploys != Some(true) && !accepted.any(has_own_view))
+        let accepted = accepted.find(|it| it.config_map_name == projection.config_map_name);
+        projection.effective.unwrap_or(match accepted.map(|it| it.effective) {
+            Some(None) => false,
+            // Accepting deploys must not take files away unasked.
+            Some(Some(true)) => true,
+            Some(Some(false)) | None => projection.accept_deploys != Some(true),
+        })
     }
 
     /// The projections of the spec as the status lists them, with `effective: true` wherever that is the default.

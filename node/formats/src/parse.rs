@@ -184,8 +184,9 @@ fn decode_text<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b, str
 fn read_text(bytes: &[u8], format: Option<Format>, options: &Options) -> Result<String, Message> {
     let text = decode_text(bytes, options.charset.as_deref())?;
     if text.contains('\0') {
-        let message =
-            Message::error("the file has NUL bytes: it is binary, UTF-32, or UTF-16 without a byte-order mark");
+        let message = Message::error(
+            "the file has NUL bytes: it is binary, UTF-16 without a byte-order mark, or UTF-32, which you must convert",
+        );
         return Err(message.suggest_option("charset", "names the encoding").suggest_raw());
     }
     // In a dotenv file whose own lines end with LF, a CR between quotes is part of the value.

@@ -87,7 +87,7 @@ fn deploy_scope(projection: &Projection) -> Result<DeployScope, &'static str> {
     }
     if projection.effective == Some(true) {
         return Err(
-            "cannot be combined with effective, since a deploy cannot remove an inherited file; remove one of them",
+            "cannot be combined with effective, since a deploy cannot remove an inherited file; set effective: false",
         );
     }
     Ok(DeployScope {

@@ -1,7 +1,7 @@
 //! Finds the changes that would put a key below one that is no object, such as `cache/ttl` below `cache: true`. A plain
 //! view has one place for both.
 //!
-//! Two such keys can arrive in one change, as in an imported Consul tree, since that moves no value that is being read.
+//! Two new keys can arrive in one change, as in an imported Consul tree, since that moves no value that is being read.
 
 use std::collections::BTreeSet;
 
@@ -72,7 +72,7 @@ impl Validator {
                 let Some(put) = puts.iter().find(|put| *put.key == key && !warned.contains(&key)) else {
                     continue;
                 };
-                if self.creates_collision(view, reached, put, &other)? {
+                if self.creates_collision(view, reached, puts, put, &other)? {
                     let is_named = reached.path() == effect.own_view().path() || may_read(namespace);
                     warnings.push(collision_warning(&key, is_named.then_some((namespace, &other))));
                     warned.insert(key);
@@ -86,11 +86,16 @@ impl Validator {
         &self,
         view: &V,
         reached: &ViewEffect,
+        puts: &[WrittenValue<'_>],
         put: &WrittenValue<'_>,
         other: &ConfigKey,
     ) -> Result<bool, V::Error> {
-        let changes = |key: &ConfigKey| reached.key(key).is_some_and(KeyEffect::changes_value);
-        if !changes(put.key) || changes(other) {
+        let is_read = |key: &ConfigKey| {
+            reached
+                .key(key)
+                .is_none_or(|it| it.before().is_some() && it.after().is_some())
+        };
+        if !reached.key(put.key).is_some_and(KeyEffect::changes_value) || !is_read(other) {
             return Ok(false);
         }
         let layers: Vec<_> = reached.layers().map(|layer| layer.path.clone()).collect();
@@ -104,7 +109,11 @@ impl Validator {
         let before = view.effective_version(&layers, put.key)?;
         Ok(if put.key.folders().any(|folder| folder == other.as_str()) {
             let outer = view.effective_version(&layers, other)?;
-            before.is_none() && outer.is_some_and(|outer| blocks(&outer, put.key))
+            let is_blocked = match puts.iter().find(|it| it.key == other) {
+                Some(written) => !can_merge((other, &written.value), put.key),
+                None => outer.is_some_and(|outer| blocks(&outer, put.key)),
+            };
+            before.is_none() && is_blocked
         } else {
             !can_merge((put.key, &put.value), other) && !before.is_some_and(|before| blocks(&before, other))
         })

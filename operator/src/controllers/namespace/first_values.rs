@@ -5,12 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use confman_api::client::OperatorClient;
 use confman_api::first_values::{self, AwaitedKey};
 use confman_api::ids::NamespacePath;
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_crds::ConfigNamespace;
 use jiff::{SignedDuration, Timestamp};
 
+use crate::error::Error;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::caches::view;
@@ -18,23 +20,32 @@ use crate::runtime::caches::view;
 /// How far apart the objects of one deploy may arrive.
 const DEPLOY_WINDOW: SignedDuration = SignedDuration::from_secs(10);
 
-/// `namespaces` are those that the nodes have for `object`.
-pub(super) fn find_awaited(object: &ConfigNamespace, namespaces: &[Declared], stores: &Stores) -> BTreeSet<AwaitedKey> {
+/// `namespaces` are those that the cluster `cluster_id` has for `object`.
+pub(super) async fn find_awaited(
+    object: &ConfigNamespace,
+    namespaces: &[Declared],
+    cluster_id: &str,
+    client: &OperatorClient,
+    stores: &Stores,
+) -> Result<BTreeSet<AwaitedKey>, Error> {
     let Ok(path) = NamespacePath::parse(&object.spec.path) else {
-        return BTreeSet::new();
+        return Ok(BTreeSet::new());
     };
     let declared = namespaces.iter().find(|declared| declared.path == path);
     let is_waiting = declared.is_none_or(|it| !first_values::from_labels(&path, &it.settings.labels).is_empty());
     if !is_waiting && has_keys(object) {
-        return BTreeSet::new();
+        return Ok(BTreeSet::new());
     }
 
+    // An empty cache would end the wait.
+    let listed = stores.sets.wait_until_ready().await;
+    listed.map_err(|_| Error::Incomplete("list of ConfigSets"))?;
     let ancestors = view::ancestors(object, stores);
     let layers = ancestors.iter().map(|(path, ancestor)| (path, ancestor.as_ref()));
     let (mut awaited, mut has_new_set) = (BTreeSet::new(), false);
     for (source, layer) in layers.chain([(&path, object)]) {
         for set in view::sets_of(layer, stores) {
-            let Some(key) = set.first_unpublished_key() else {
+            let Some(key) = set.first_unpublished_key(cluster_id) else {
                 continue;
             };
             awaited.insert((source.clone(), key));
@@ -44,12 +55,24 @@ pub(super) fn find_awaited(object: &ConfigNamespace, namespaces: &[Declared], st
 
     // A set may arrive just after its namespace, or at any time in a view that has had nothing to serve.
     let created_at = declared.and_then(|it| Timestamp::from_millisecond(it.created_at.as_millis()).ok());
-    let is_unused = created_at.is_some_and(is_recent) || !ancestors.iter().any(|(_, ancestor)| has_keys(ancestor));
-    if is_waiting || (has_new_set && is_unused) {
-        awaited
-    } else {
-        BTreeSet::new()
+    if is_waiting || has_new_set && (created_at.is_some_and(is_recent) || is_empty(&path, client).await?) {
+        return Ok(awaited);
     }
+    Ok(BTreeSet::new())
+}
+
+/// Asks the nodes, since a namespace without an object can pass on values too.
+async fn is_empty(path: &NamespacePath, client: &OperatorClient) -> Result<bool, Error> {
+    for layer in path.self_and_ancestors().collect::<Vec<_>>() {
+        match client.get_namespace_status(&layer).await {
+            Ok(status) if status.keys > 0 => return Ok(false),
+            Err(error) if error.problem().is_none_or(|problem| problem.status != 404) => {
+                return Err(Error::node("count the inherited keys")(error));
+            }
+            Ok(_) | Err(_) => {}
+        }
+    }
+    Ok(true)
 }
 
 fn has_keys(object: &ConfigNamespace) -> bool {

@@ -53,14 +53,18 @@ pub(super) async fn observe(
     };
 
     let schema = schema::read(object, context).await?;
-    let awaited = match &view {
-        ClusterView::Namespaces(namespaces, _) => {
-            // An empty cache would end the wait.
-            let listed = context.stores.sets.wait_until_ready().await;
-            listed.map_err(|_| Error::Incomplete("list of ConfigSets"))?;
-            first_values::find_awaited(object, namespaces, &context.stores)
+    let awaited = match (&view, &client) {
+        (ClusterView::Namespaces(namespaces, id), Some(client)) => {
+            Box::pin(first_values::find_awaited(
+                object,
+                namespaces,
+                id,
+                client,
+                &context.stores,
+            ))
+            .await?
         }
-        ClusterView::Unavailable(_) => BTreeSet::new(),
+        (ClusterView::Unavailable(_), _) | (_, None) => BTreeSet::new(),
     };
     let observed = Observed {
         awaited,

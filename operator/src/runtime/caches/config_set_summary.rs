@@ -101,19 +101,21 @@ impl ConfigSetSummary {
         self.maps().into_iter().any(has_key)
     }
 
-    /// Returns a key that will appear with the set's first values, unless it has published those.
-    pub(crate) fn first_unpublished_key(&self) -> Option<ConfigKey> {
-        if self.status.published_edit.is_some() {
+    /// Returns a key that will appear with the set's first values in the cluster `cluster_id`, unless that has them.
+    pub(crate) fn first_unpublished_key(&self, cluster_id: &str) -> Option<ConfigKey> {
+        let status = &self.status;
+        let is_of_other_cluster = status
+            .published_cluster_id
+            .as_deref()
+            .is_some_and(|id| id != cluster_id);
+        if status.published_edit.is_some() && !is_of_other_cluster {
             return None;
         }
-        let keys = self.keys().filter_map(|key| ConfigKey::parse_typed(key).ok());
-        // Until the set has a status, or if all of its keys have values, any key will do.
-        keys.min_by_key(|key| {
-            (
-                self.status.pending_keys.get(key.as_str()) != Some(&PendingKey::Add),
-                key.clone(),
-            )
-        })
+        let keys = || self.keys().filter_map(|key| ConfigKey::parse_typed(key).ok());
+        let absent = keys().filter(|key| status.pending_keys.get(key.as_str()) == Some(&PendingKey::Add));
+        // While the status says nothing about this cluster's values, any key will do.
+        let is_unknown = is_of_other_cluster || !self.is_observed();
+        absent.min().or_else(|| keys().min().filter(|_| is_unknown))
     }
 
     /// The keys that the last edit prunes, unless it is published.

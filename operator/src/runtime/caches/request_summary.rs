@@ -165,6 +165,8 @@ pub(crate) struct StatusSummary {
     #[serde(default, skip_serializing)]
     pub(super) published_edit: Option<String>,
     #[serde(default, skip_serializing)]
+    pub(super) published_cluster_id: Option<String>,
+    #[serde(default, skip_serializing)]
     pub(super) request_state: Option<String>,
     #[serde(default, skip_serializing)]
     pub(crate) pending_keys: BTreeMap<String, PendingKey>,

@@ -1,12 +1,13 @@
 //! `Ready` means that readers have what the manifests say. Each test asks the nodes what a reader gets.
 
-use confman_operator_testing::api::assert_contains;
+use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::World;
+use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use super::{Kubectl, PAYMENTS, manifest, put};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
 
 const SHOP: &str = "ConfigSet/shop";
@@ -84,6 +85,57 @@ async fn dropped_key_is_named_until_a_renamed_set_prunes_it() {
     kubectl.approve_edit(renamed).await;
     assert_eq!(kubectl.view("/teams/payments"), json!({"rate": 1, "hotfix": "on"}));
     assert!(!kubectl.run("ada", &format!("get {renamed}")).contains("debug"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn application_starts_only_on_all_of_its_first_values() {
+    let cluster = Cluster::serving().await;
+    let (kubectl, own, child) = (Kubectl(cluster.terminal()), "ConfigSet/eu", "ConfigNamespace/eu");
+    let projections = json!([{"configMapName": "whole", "format": "json"},
+        {"configMapName": "own", "format": "json", "effective": false}]);
+    let spec = json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments/eu", "projections": projections});
+    let set = |values: Value| json!({"namespaceRef": {"name": "eu"}, "values": values});
+    kubectl.sync(SHOP, json!({"values": {"timeout": 30}}));
+    kubectl.apply("ada", own, &set(json!({"region": "eu"})));
+    kubectl.apply("bob", child, &spec);
+
+    let read = || {
+        let url = "$CONFMAN_URL/api/v1/effective/teams/payments/eu?plain=true";
+        let body = kubectl.shell(&format!("curl -sS -H 'X-API-Key: {OPS_API_KEY}' \"{url}\""));
+        serde_json::from_str::<Value>(&body).expect("JSON")
+    };
+    let maps = cluster.world.api::<ConfigMap>("admin").await;
+    let file = async |name: &str| {
+        let data = maps.find(name).await?.data?;
+        serde_json::from_str::<Value>(data.get("config.json")?).ok()
+    };
+    let wait_file = async |name: &str, expected: &Value| {
+        eventually("the ConfigMap has its values", async || {
+            let found = file(name).await;
+            ensure(found.as_ref() == Some(expected), found)
+        })
+        .await;
+    };
+
+    kubectl.approve_edit(own).await;
+    wait_file("own", &json!({"region": "eu"})).await;
+    assert_contains(&read().to_string(), "approve the ConfigSet of /teams/payments,");
+    assert_eq!(file("whole").await, None);
+
+    kubectl.approve_edit(SHOP).await;
+    let whole = json!({"region": "eu", "timeout": 30});
+    assert_eq!(read(), whole);
+    wait_file("whole", &whole).await;
+
+    // Neither a second set nor a reconcile takes a complete view away.
+    kubectl.apply("ada", "ConfigSet/second", &set(json!({"tier": "gold"})));
+    kubectl.wait_reason("ConfigSet/second", "WaitingForReviews").await;
+    kubectl.edit("bob", child, &json!({"description": "Europe"}));
+    kubectl.run(
+        "bob",
+        &format!("wait {child} --for=jsonpath={{.status.acceptedGeneration}}=2"),
+    );
+    assert_eq!(read(), whole);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,7 +7,7 @@
 
 use confman_api::internal::RequestState;
 use confman_crds::{
-    ConfigNamespace, ConfigSet, ConfmanCluster, PendingGovernance, PublishRequest, PublishRequestStatus,
+    ConfigNamespace, ConfigSet, ConfmanCluster, PendingGovernance, Projection, PublishRequest, PublishRequestStatus,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
@@ -182,7 +182,18 @@ fn are_in_effect(object: &ConfigNamespace, plan: &Plan) -> bool {
     let Some(status) = &object.status else {
         return false;
     };
-    plan.adoptions.iter().all(|it| status.projections.contains(it))
+    // The status spells out the default of `effective`.
+    let is_accepted = |wanted: &Projection| {
+        status.projections.iter().any(|accepted| {
+            let effective = accepted.effective;
+            *accepted
+                == Projection {
+                    effective,
+                    ..wanted.clone()
+                }
+        })
+    };
+    plan.adoptions.iter().all(is_accepted)
 }
 
 /// Returns the `ConfigSet` to wait for, with its request: the first that is not published, or else the last edited.

@@ -143,7 +143,8 @@ impl Conversion<'_> {
     }
 
     fn namespace(&mut self) -> Option<Content> {
-        let spec: ConfigNamespaceSpec = self.parse()?;
+        let mut spec: ConfigNamespaceSpec = self.parse()?;
+        spec.projections = confman_crds::ConfigNamespace::new("", spec.clone()).resolved_projections();
         self.record(validate("spec", &spec));
         let path = self.record(translate::namespace_path(&spec));
         let settings = self.record(translate::namespace_settings(&spec))?;

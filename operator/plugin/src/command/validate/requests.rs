@@ -15,6 +15,8 @@ pub(super) fn build(manifest: &Manifest, prunable: Vec<String>) -> Result<Option
         Content::Request(spec) => Ok(Some(RequestSpec::clone(spec))),
         Content::Set(set) => {
             let mut stored = ConfigSet::clone(set);
+            // Offline, no key is left over from an earlier release.
+            stored.spec.prune = Some(set.spec.prunes());
             stored.status = Some(ConfigSetStatus {
                 published_keys: prunable,
                 ..ConfigSetStatus::default()

@@ -111,6 +111,10 @@ impl Origin {
         })?;
         let mut projections = object.status.as_ref()?.projections.clone();
         projections.retain(|it| config_maps.contains(&it.config_map_name));
+        // They go into a spec, where an absent `effective` would mean true.
+        for projection in &mut projections {
+            projection.effective.get_or_insert(false);
+        }
         Some(Self {
             object: object.clone(),
             record,
