@@ -212,7 +212,9 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'Whether to include inherited values. Default: false.'
+                      description: |-
+                        Whether to include inherited values. A projection that accepts deploys cannot, and one from before 0.10 does not
+                        until you set this. In `status.projections`, absent means false. Default: true.
                       nullable: true
                       type: boolean
                     fileName:
@@ -1020,8 +1022,8 @@ spec:
                     type: string
                   warnings:
                     description: |-
-                      Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
-                      Default: inherited, else `warn`.
+                      Which warnings block a change. `warn`: none. `deny`: invalid files, changed types and unrenderable keys.
+                      Default: inherited, else those that break a file that parses, or a format that is in use.
                     enum:
                     - warn
                     - deny
@@ -1270,7 +1272,9 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'Whether to include inherited values. Default: false.'
+                      description: |-
+                        Whether to include inherited values. A projection that accepts deploys cannot, and one from before 0.10 does not
+                        until you set this. In `status.projections`, absent means false. Default: true.
                       nullable: true
                       type: boolean
                     fileName:
@@ -3245,7 +3249,7 @@ spec:
                       type: string
                     type: array
                   deletes:
-                    description: The keys that the edit deletes because `prune` is set.
+                    description: The keys that the edit prunes.
                     items:
                       type: string
                     type: array
@@ -3253,6 +3257,11 @@ spec:
                     description: '`spec.expiresAfter` at the time of the edit.'
                     nullable: true
                     type: string
+                  leftovers:
+                    description: 'The keys that the set dropped before 0.10 and left live. Only an explicit `prune: true` prunes them.'
+                    items:
+                      type: string
+                    type: array
                   publishAt:
                     description: '`spec.publishAt` at the time of the edit, unless it was already in the past.'
                     nullable: true
@@ -3264,7 +3273,7 @@ spec:
                   renewals:
                     description: |-
                       How often the operator has had this edit stamped again with other `deletes`, as when a key moves to another set.
-                      Absent if it may not, because the edit was made without `prune` or before 0.9.
+                      Absent if it may not, because the edit does not prune or was made before 0.9.
                     format: int32
                     nullable: true
                     type: integer
@@ -3382,7 +3391,8 @@ spec:
                 maxItems: 16
                 type: array
               prune:
-                description: 'Also request the deletion of keys that this set has listed and no set lists any more. Default: false, which leaves them live.'
+                description: 'Request the deletion of keys that this set has listed and no set lists any more. `false` leaves them live. Default: true.'
+                nullable: true
                 type: boolean
               publishAt:
                 description: |-
@@ -4062,8 +4072,8 @@ spec:
                         type: string
                       warnings:
                         description: |-
-                          Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
-                          Default: inherited, else `warn`.
+                          Which warnings block a change. `warn`: none. `deny`: invalid files, changed types and unrenderable keys.
+                          Default: inherited, else those that break a file that parses, or a format that is in use.
                         enum:
                         - warn
                         - deny

@@ -199,7 +199,9 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'Whether to include inherited values. Default: false.'
+                      description: |-
+                        Whether to include inherited values. A projection that accepts deploys cannot, and one from before 0.10 does not
+                        until you set this. In `status.projections`, absent means false. Default: true.
                       nullable: true
                       type: boolean
                     fileName:
@@ -1007,8 +1009,8 @@ spec:
                     type: string
                   warnings:
                     description: |-
-                      Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
-                      Default: inherited, else `warn`.
+                      Which warnings block a change. `warn`: none. `deny`: invalid files, changed types and unrenderable keys.
+                      Default: inherited, else those that break a file that parses, or a format that is in use.
                     enum:
                     - warn
                     - deny
@@ -1257,7 +1259,9 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'Whether to include inherited values. Default: false.'
+                      description: |-
+                        Whether to include inherited values. A projection that accepts deploys cannot, and one from before 0.10 does not
+                        until you set this. In `status.projections`, absent means false. Default: true.
                       nullable: true
                       type: boolean
                     fileName:

@@ -88,7 +88,7 @@ spec:
                       type: string
                     type: array
                   deletes:
-                    description: The keys that the edit deletes because `prune` is set.
+                    description: The keys that the edit prunes.
                     items:
                       type: string
                     type: array
@@ -96,6 +96,11 @@ spec:
                     description: '`spec.expiresAfter` at the time of the edit.'
                     nullable: true
                     type: string
+                  leftovers:
+                    description: 'The keys that the set dropped before 0.10 and left live. Only an explicit `prune: true` prunes them.'
+                    items:
+                      type: string
+                    type: array
                   publishAt:
                     description: '`spec.publishAt` at the time of the edit, unless it was already in the past.'
                     nullable: true
@@ -107,7 +112,7 @@ spec:
                   renewals:
                     description: |-
                       How often the operator has had this edit stamped again with other `deletes`, as when a key moves to another set.
-                      Absent if it may not, because the edit was made without `prune` or before 0.9.
+                      Absent if it may not, because the edit does not prune or was made before 0.9.
                     format: int32
                     nullable: true
                     type: integer
@@ -225,7 +230,8 @@ spec:
                 maxItems: 16
                 type: array
               prune:
-                description: 'Also request the deletion of keys that this set has listed and no set lists any more. Default: false, which leaves them live.'
+                description: 'Request the deletion of keys that this set has listed and no set lists any more. `false` leaves them live. Default: true.'
+                nullable: true
                 type: boolean
               publishAt:
                 description: |-

@@ -376,8 +376,8 @@ spec:
                         type: string
                       warnings:
                         description: |-
-                          Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
-                          Default: inherited, else `warn`.
+                          Which warnings block a change. `warn`: none. `deny`: invalid files, changed types and unrenderable keys.
+                          Default: inherited, else those that break a file that parses, or a format that is in use.
                         enum:
                         - warn
                         - deny

@@ -193,10 +193,10 @@ fn read_cpu_time(process: &str) -> Duration {
     Duration::from_millis(ticks.sum::<u64>() * 10)
 }
 
-/// Finds a workspace binary next to the current executable, or one directory up if that is a test.
+/// Finds a workspace binary next to the current executable, or in a directory above it if that is a test.
 pub fn workspace_binary(name: &str) -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe().context("find this program")?;
-    let mut candidates = own.ancestors().skip(1).take(2).map(|dir| dir.join(name));
+    let mut candidates = own.ancestors().skip(1).map(|dir| dir.join(name));
     let found = candidates.find(|path| path.is_file());
     found.with_context(|| format!("{name} is not built: run `make build`"))
 }

@@ -137,8 +137,8 @@ pub(crate) fn kubernetes_bin_dir() -> PathBuf {
 
 /// Returns the directory above the test binary, into which Cargo builds the plugin. kubectl finds it by name.
 pub(crate) fn plugin_bin_dir() -> PathBuf {
-    let test_binary = std::env::current_exe().expect("this program has a path");
-    let directory = test_binary.parent().and_then(Path::parent).expect("target/debug/deps");
+    let plugin = confman_launcher::processes::workspace_binary("kubectl-confman").expect("it is built");
+    let directory = plugin.parent().expect("target/debug");
     let binary = directory.join("kubectl-confman");
     let missing = "is missing: build it with `make build`";
     assert!(binary.exists(), "{} {missing}", binary.display());

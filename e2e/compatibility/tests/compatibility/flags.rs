@@ -70,7 +70,8 @@ fn attributes(line: &str) -> impl Iterator<Item = String> {
 #[test]
 fn every_released_flag_is_still_offered() -> anyhow::Result<()> {
     let test = std::env::current_exe()?;
-    let offered = facts(test.ancestors().nth(2).context("tests are in target/debug/deps")?)?;
+    let binaries = test.ancestors().find(|dir| dir.join("confman-node").is_file());
+    let offered = facts(binaries.context("confman-node is not built: run `make build`")?)?;
     for release in supported_releases()? {
         let released = std::fs::read_to_string(release.file("flags.txt"))?;
         // The default node image is that of the binary's own version.
