@@ -57,30 +57,6 @@ pub struct Projection {
     pub accept_deploys: Option<bool>,
 }
 
-impl crate::ConfigNamespace {
-    /// Whether `projection`, of this object's spec, includes inherited values.
-    pub fn is_effective(&self, projection: &Projection) -> bool {
-        // The status spells out the default, so a projection that lacks it there was accepted without inherited values.
-        let mut accepted = self.status.iter().flat_map(|status| &status.projections);
-        let accepted = accepted.find(|it| it.config_map_name == projection.config_map_name);
-        projection.effective.unwrap_or(match accepted.map(|it| it.effective) {
-            Some(None) => false,
-            // Accepting deploys must not take files away unasked.
-            Some(Some(true)) => true,
-            Some(Some(false)) | None => projection.accept_deploys != Some(true),
-        })
-    }
-
-    /// The projections of the spec as the status lists them, with `effective: true` wherever that is the default.
-    pub fn resolved_projections(&self) -> Vec<Projection> {
-        let resolve = |projection: &Projection| Projection {
-            effective: projection.effective.or(self.is_effective(projection).then_some(true)),
-            ..projection.clone()
-        };
-        self.spec.projections.iter().map(resolve).collect()
-    }
-}
-
 /// The parser that a `dotenv` file is quoted for: `sh` (a POSIX shell), `docker` (Docker and kustomize) or `node`
 /// (Node.js). See `docs/reference/formats.md`. Default: `sh`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

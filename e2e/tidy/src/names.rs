@@ -14,6 +14,7 @@ const ALLOWED_TOP_LEVEL: &[&str] = &[
     ".gitattributes",
     ".github",
     ".gitignore",
+    ".python-version",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
     "Cargo.lock",

@@ -229,7 +229,7 @@ impl ConfigKey {
 
     /// The folders of a nested key, outermost first: `db` and `db¦pool` for `db¦pool¦size`.
     pub fn folders(&self) -> impl Iterator<Item = &str> {
-        let (key, separator) = (self.as_str(), crate::setting_name::FOLDER_SEPARATOR);
+        let (key, separator) = (self.as_str(), nested::FOLDER_SEPARATOR);
         key.match_indices(separator).filter_map(|(end, _)| key.get(..end))
     }
 

@@ -205,9 +205,7 @@ fn describe_error(error: &ValidationError<'_>) -> String {
         ValidationErrorKind::MinProperties { limit } => format!("has fewer than {limit} properties"),
         ValidationErrorKind::MaxProperties { limit } => format!("has more than {limit} properties"),
         ValidationErrorKind::UniqueItems => "has an item twice".to_owned(),
-        ValidationErrorKind::Contains
-        | ValidationErrorKind::MinContains { .. }
-        | ValidationErrorKind::MaxContains { .. } => "does not contain as many of the items as it must".to_owned(),
+        ValidationErrorKind::Contains => "does not contain as many of the items as it must".to_owned(),
 
         ValidationErrorKind::AnyOf { .. } => "satisfies none of the alternatives of anyOf".to_owned(),
         ValidationErrorKind::OneOfNotValid { .. } => "satisfies none of the alternatives of oneOf".to_owned(),
@@ -224,6 +222,7 @@ fn describe_error(error: &ValidationError<'_>) -> String {
 
         kind @ (ValidationErrorKind::AdditionalProperties { .. }
         | ValidationErrorKind::BacktrackLimitExceeded { .. }
+        | ValidationErrorKind::RegexEngineFailure { .. }
         | ValidationErrorKind::ContentEncoding { .. }
         | ValidationErrorKind::ContentMediaType { .. }
         | ValidationErrorKind::FromUtf8 { .. }

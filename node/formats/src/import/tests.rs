@@ -511,9 +511,9 @@ fn fence_inside_a_value_is_neither_refused_nor_blamed() {
 }
 
 #[test]
-fn properties_in_another_charset_get_warning() {
+fn properties_in_another_charset_need_its_name() {
     let gbk = b"g=\xc4\xe3\xba\xc3";
-    assert_eq!(findings("a.properties", gbk, ""), ["warning 1 charset"]);
+    assert_eq!(findings("a.properties", gbk, ""), ["error 1 charset format"]);
     assert_eq!(values("a.properties", gbk, "charset=gbk"), json!({"g": "你好"}));
 }
 

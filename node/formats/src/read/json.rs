@@ -39,7 +39,7 @@ fn build_node(
         }
         ast::Value::Object(object) => {
             let members = object.properties.into_iter().map(|member| {
-                let line = lines.line_at(member.range().start);
+                let line = lines.line_at(member.range.start);
                 let node = build_node(member.value, depth + 1, lines, budget)?;
                 Ok((member.name.into_string(), Node::new(line, node.value)))
             });

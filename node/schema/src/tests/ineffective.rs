@@ -11,7 +11,6 @@ const WARNED: &str = r##"
 2020 | {"minimun":1} | write minimum
 2020 | {"format":"datetime"} | write date-time, or remove it
 2020 | {"format":"idn-hostname"} | write hostname, or remove it
-2020 | {"format":"int32"}
 2020 | {"min":1} | write minimum
 2020 | {"propertes":{"b":{"type":"null"}}} | write properties
 2020 | {"tpye":"string"} | write type
@@ -36,6 +35,7 @@ const QUIET: &str = r##"
 2020 | {"$ref":"#/definitions/port","maximum":9000}
 2020 | {"markdownDescription":"x","enumDescriptions":["x"],"form":true,"note":"x","hidden":true,"nullable":true}
 2020 | {"x-ui":{"type":"string"},"default":{"type":"string"},"example":{"type":"string"}}
+2020 | {"format":"int32"}
 2020 | {"properties":{"maximun":{"type":"integer"}}}
 2020 | {"$ref":"#/properties/a/shared/port","shared":{"port":{"type":"integer"}}}
 7 | {"$ref":"#/definitions/port","description":"x","default":1,"type":"integer","minimum":1}

@@ -49,12 +49,12 @@ fn values_files_render_as_in_helm_or_are_refused() {
 
 #[test]
 fn only_path_ending_in_dot_values_reads_the_rest_of_the_spec() {
-    let text = "prune: true\nvalues: {a: 1}\nshop.eu: {prune: true, config: {a: 2}, values: {a: 3}}\n";
+    let text = "prune: false\nvalues: {a: 1}\nshop.eu: {prune: false, config: {a: 2}, values: {a: 3}}\n";
     for (keys, spec) in [
         (&["values"][..], json!({"values": {"a": 1}})),
         (&["shop.eu", "config"][..], json!({"values": {"a": 2}})),
-        (&["shop.eu", "values"][..], json!({"values": {"a": 3}, "prune": true})),
-        (&["shop", "eu"][..], json!({})),
+        (&["shop.eu", "values"][..], json!({"values": {"a": 3}, "prune": false})),
+        (&["shop", "eu"][..], json!({"prune": false})),
     ] {
         assert_eq!(render_texts(&[text], keys), Ok(manifest_with(&spec)), "{keys:?}");
     }

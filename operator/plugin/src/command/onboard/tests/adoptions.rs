@@ -188,7 +188,7 @@ fn disconnected_workload_gets_the_published_values_without_an_import() {
     let projections = objects.spec()["projections"].clone();
     assert_eq!(
         projections[1],
-        json!({"configMapName": "env", "format": "keys", "files": ["LEVEL", "ZIP"]})
+        json!({"configMapName": "env", "format": "keys", "effective": true, "files": ["LEVEL", "ZIP"]})
     );
     objects.get("ConfigNamespace", "shop")["status"] = json!({"projections": projections});
     assert_eq!(objects.adoption_step(), Step::Repair);
