@@ -16,6 +16,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"runtime"
 	"sort"
 	"strings"
@@ -174,12 +175,19 @@ func contentOf(program, beside string) (map[string]content, error) {
 	if strings.Contains(string(output), "not found") {
 		return nil, fmt.Errorf("%s links to what is not here:\n%s", program, output)
 	}
-	for _, match := range linked.FindAllStringSubmatch(string(output), -1) {
-		library, err := os.ReadFile(match[1])
+	libraries := linked.FindAllStringSubmatch(string(output), -1)
+	libc := slices.IndexFunc(libraries, func(match []string) bool { return strings.HasSuffix(match[1], "/libc.so.6") })
+	for _, match := range libraries {
+		path := match[1]
+		library, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
-		files[strings.TrimPrefix(match[1], "/")] = content{library, 0o755}
+		// An image has no ld.so.cache, through which this machine may find a library elsewhere, as under /opt.
+		if libc >= 0 && strings.Contains(match[0], " => ") && !strings.HasPrefix(filepath.Base(path), "ld-") {
+			path = filepath.Join(filepath.Dir(libraries[libc][1]), filepath.Base(path))
+		}
+		files[strings.TrimPrefix(path, "/")] = content{library, 0o755}
 	}
 	return files, nil
 }
