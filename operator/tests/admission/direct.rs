@@ -50,7 +50,12 @@ fn eve_variants() -> [Value; 4] {
 async fn as_eve<K: kube::Resource<DynamicType = ()>>(world: &World) -> Api<DynamicObject> {
     let mut config = confman_operator_testing::kubernetes::config("admin").await;
     config.auth_info.impersonate = Some("eve".to_owned());
-    config.auth_info.impersonate_groups = serde_json::from_value(eve()["groups"].take()).expect("groups");
+    // `impersonate_groups` takes only ASCII.
+    for group in eve()["groups"].as_array().expect("groups") {
+        let group = http::HeaderValue::from_bytes(group.as_str().expect("a group").as_bytes());
+        let name = http::HeaderName::from_static("impersonate-group");
+        config.headers.push((name, group.expect("a header")));
+    }
     config.auth_info.impersonate_uid = Some("eve-1".to_owned());
     let client = Client::try_from(config).expect("a client");
     Api::namespaced_with(client, &world.namespace, &ApiResource::erase::<K>(&()))

@@ -41,7 +41,15 @@ export async function startProvider(consoleUrl: string): Promise<RunningProvider
     clientBasedCORS: (_, origin) => origin === consoleUrl,
     jwks: { keys: [{ ...privateKey.export({ format: "jwk" }), kid: "test" }] },
     cookies: { keys: ["test"] },
-    ttl: { AccessToken: 600, Grant: 600, IdToken: 600, Interaction: 600, RefreshToken: 600, Session: 600 },
+    ttl: {
+      AccessToken: 600,
+      Grant: 600,
+      // Two ID tokens of one second would otherwise be equal.
+      IdToken: (): number => 600 + refreshTokens.length,
+      Interaction: 600,
+      RefreshToken: 600,
+      Session: 600,
+    },
     // Its own login page loads fonts from the internet.
     features: { devInteractions: { enabled: false } },
     findAccount: (_, accountId) => ({ accountId, claims: () => ({ sub: accountId }) }),

@@ -27,7 +27,7 @@ pub(in crate::http) fn redirect(uri: &Uri) -> Result<Response<Body>, Problem> {
     let rest = uri
         .path_and_query()
         .and_then(|path| path.as_str().strip_prefix("/api/"));
-    let location = rest.and_then(|rest| HeaderValue::try_from(format!("/api/v1/{rest}")).ok());
+    let location = rest.and_then(|rest| HeaderValue::from_bytes(format!("/api/v1/{rest}").as_bytes()).ok());
     let location = location.ok_or_else(|| Problem::new(ProblemType::InvalidPath, "the path cannot be redirected"))?;
     let text = HeaderValue::from_static("text/plain; charset=utf-8");
     let mut response = reply::with_body(StatusCode::PERMANENT_REDIRECT, text, REDIRECT_HINT.into());

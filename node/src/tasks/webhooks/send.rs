@@ -268,7 +268,7 @@ fn build_request(message: Message<'_>) -> Option<Request<Full<Bytes>>> {
         .header(WEBHOOK_ID, message.id)
         .header(WEBHOOK_TIMESTAMP, message.timestamp_s);
     for (name, value) in message.headers.iter() {
-        request = request.header(name, with_token(value));
+        request = request.header(name, with_token(value).as_bytes());
     }
     if !message.signature.is_empty() {
         request = request.header(WEBHOOK_SIGNATURE, message.signature);

@@ -26,7 +26,7 @@ pub(super) fn build_s3(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResul
 }
 
 pub(super) fn build_gcs(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResult {
-    let mut builder = GoogleCloudStorageBuilder::from_env();
+    let mut builder = GoogleCloudStorageBuilder::from_env().with_disable_bulk_delete(true);
     if let Some(proxy) = proxy {
         builder = builder
             .with_proxy_url(proxy.url())
