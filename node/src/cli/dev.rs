@@ -18,7 +18,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::delegation::Delegations;
 use confman_core::ids::ClusterId;
-use confman_core::namespace::Workflow;
+use confman_core::namespace::{WarningMode, Workflow};
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, InitialiseCluster};
 use confman_store::Member;
@@ -85,7 +85,9 @@ async fn serve(dir: &Path, args: DevArgs, namespaces: &load::Namespaces) -> anyh
     let mut keys = vec![(KEY_NAME.to_owned(), key.clone())];
     keys.extend_from_slice(&reader_keys);
     let webhooks = args.webhooks.into_options(true);
-    let node = start_with_forges(dir, args.port, keys, webhooks, args.forge_secrets_dir).await?;
+    // The files are served as they are, since a cluster may have allowed or stored their keys.
+    let warnings = (!namespaces.is_empty()).then_some(WarningMode::Warn);
+    let node = start_with_forges(dir, args.port, keys, webhooks, args.forge_secrets_dir, warnings).await?;
 
     let (url, users) = (format!("http://{}", node.addresses().http), DevUsers::load(dir)?);
     load::publish(&url, &key, namespaces).await?;
@@ -121,7 +123,7 @@ async fn serve(dir: &Path, args: DevArgs, namespaces: &load::Namespaces) -> anyh
 /// Starts a single node on the loopback interface and bootstraps it.
 pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options) -> anyhow::Result<Node> {
     let keys = vec![(KEY_NAME.to_owned(), key.to_owned())];
-    start_with_forges(dir, port, keys, webhooks, None).await
+    start_with_forges(dir, port, keys, webhooks, None, None).await
 }
 
 /// `keys` has the name and the text of each API key.
@@ -131,6 +133,7 @@ async fn start_with_forges(
     keys: Vec<(String, String)>,
     webhooks: webhooks::Options,
     forge_secrets_dir: Option<PathBuf>,
+    warnings: Option<WarningMode>,
 ) -> anyhow::Result<Node> {
     let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let cluster_id = load_or_create_cluster_id(dir)?;
@@ -174,7 +177,7 @@ async fn start_with_forges(
     .context("the node cannot start")?;
 
     let users = DevUsers::load(dir)?;
-    bootstrap(&node, cluster_id, &users).await?;
+    bootstrap(&node, cluster_id, &users, warnings).await?;
     node.app()
         .sample_users
         .get_or_init(|| Box::new(move || users.sample_users()));
@@ -206,7 +209,12 @@ fn ensure_sealing_key_file(dir: &Path) -> anyhow::Result<PathBuf> {
     Ok(dir.join(name))
 }
 
-async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyhow::Result<()> {
+async fn bootstrap(
+    node: &Node,
+    cluster_id: ClusterId,
+    users: &DevUsers,
+    warnings: Option<WarningMode>,
+) -> anyhow::Result<()> {
     let app = node.app();
     let address = node.addresses().peer.to_string();
     let members = std::collections::BTreeMap::from([(*app.raft.node_id(), Member { address })]);
@@ -239,6 +247,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
             .collect(),
         workflow: Workflow {
             require_approval: false,
+            warnings,
             ..Workflow::REVIEWED
         },
         history_retention: None,

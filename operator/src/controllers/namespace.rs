@@ -237,11 +237,10 @@ async fn reconcile_namespace(
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
     let next_freeze_change = live.and_then(|live| freeze::next_transition_delay(live, jiff::Timestamp::now()));
 
-    // No watch triggers this object when a set that it awaits is deleted.
     let mut resync_delay = if observed.awaited.is_empty() {
         resync_interval(object, context)
     } else {
-        COUNTS_RETRY_DELAY
+        first_values::recheck_delay(object)
     };
     if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &conditions::now()) {
         if status::differs_in_counts_only(&observed, &status)

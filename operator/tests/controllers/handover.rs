@@ -248,7 +248,7 @@ async fn failed_change_that_the_nodes_know_nothing_of_reaches_no_further_stage()
     objects.merge_status("payments", &status).await.expect("it is written");
     world.restart_operator().await;
 
-    let message = world.wait_reason("bad", "RolloutFailed").await;
+    let message = world.wait_reason("bad", "RolloutBlocked").await;
     let is_blocked = |object: &ConfigNamespace| json!(object)["status"]["rollouts"][0]["blocked"].is_string();
     objects.wait_until("payments", "blocked", is_blocked).await;
     assert_eq!(stages(&world).await, ["v1 0", "v1 0"], "{message}");

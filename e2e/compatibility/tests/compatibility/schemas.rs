@@ -80,6 +80,13 @@ impl<'a> Comparison<'a> {
         let (Some(old_members), Some(new_members)) = (old.as_object(), new.as_object()) else {
             return Vec::from_iter((old != new).then(|| format!("{at} was {old} and is {new}")));
         };
+        // A shared response is named after its problem types, so a further one renames it.
+        if old["$ref"] != new["$ref"]
+            && direction == Direction::Output
+            && let (Some(old), Some(new)) = (response(self.released, old), response(self.current, new))
+        {
+            return self.compare(old, new, at, direction);
+        }
         // Input may gain alternatives.
         if let (Direction::Input, true, Some(forms)) = (direction, old["$ref"].is_string(), new["oneOf"].as_array()) {
             let attempts = forms.iter().map(|form| self.clone().compare(old, form, at, direction));
@@ -115,6 +122,12 @@ impl<'a> Comparison<'a> {
         }
         breaks
     }
+}
+
+/// The shared response of `document` that `reference` names.
+fn response<'a>(document: &'a Value, reference: &Value) -> Option<&'a Value> {
+    let name = reference["$ref"].as_str()?.strip_prefix("#/components/responses/")?;
+    document["components"]["responses"].get(name)
 }
 
 /// Whether a constraint rejects input that it accepted; none for a keyword that is no constraint.

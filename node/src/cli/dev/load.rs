@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use confman_api::client::{Client, ClientOptions, Credential, GovernedResult, NewValue, Precondition};
-use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::setting_name::FOLDER_SEPARATOR;
+use confman_core::ids::NamespacePath;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_formats::export::Values;
 use confman_formats::options::{CredentialPolicy, Options};
@@ -117,25 +116,13 @@ pub(super) async fn publish(url: &str, api_key: &str, namespaces: &Namespaces) -
     }
 
     for (path, namespace) in namespaces {
-        // If a key and a folder have one name, the older keeps it. Of keys that are published together, the shorter does.
-        let mut by_depth = BTreeMap::<usize, Vec<_>>::new();
-        for (key, value) in &namespace.values {
-            let depth = key.as_str().matches(FOLDER_SEPARATOR).count();
-            by_depth.entry(depth).or_default().push((key, value));
-        }
-        for values in by_depth.into_values() {
-            write_values(&client, path, values).await?;
-        }
+        write_values(&client, path, &namespace.values).await?;
     }
     Ok(())
 }
 
-async fn write_values(
-    client: &Client,
-    path: &NamespacePath,
-    values: Vec<(&ConfigKey, &ConfigValue)>,
-) -> anyhow::Result<()> {
-    let writes = values.into_iter().map(|(key, value)| async move {
+async fn write_values(client: &Client, path: &NamespacePath, values: &Values) -> anyhow::Result<()> {
+    let writes = values.iter().map(|(key, value)| async move {
         let written = client.write_value(path, key, to_new_value(value)?, Precondition::Any);
         let failed = || format!("cannot write {} in {path}", key.shown());
         written.await.map(drop).with_context(failed)

@@ -224,7 +224,7 @@ async fn unrenderable_key_warns_and_spares_other_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn older_key_keeps_variable_name_on_collision() {
+async fn nearer_key_gets_variable_name_on_collision() {
     let fixture = Fixture::allowing_breaks().await;
     fixture.publish("/app/eu", json!({"db_host": "deleted"})).await;
     fixture.publish("/app/eu", json!({"db_host": null})).await;
@@ -235,7 +235,7 @@ async fn older_key_keeps_variable_name_on_collision() {
     fixture.publish("/app", json!({"db.host": "updated"})).await;
     let view = fixture.ada.get("/effective/app/eu?partial=true");
     let text = view.header("accept", "text/x-dotenv").await.text;
-    assert!(text.starts_with("db_host=updated\n# left out db-host: "), "{text}");
+    assert!(text.starts_with("db_host=new\n# left out db_host: "), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

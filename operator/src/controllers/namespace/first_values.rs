@@ -4,6 +4,7 @@
 //! since applications may be running on it.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use confman_api::client::OperatorClient;
 use confman_api::first_values::{self, AwaitedKey};
@@ -53,8 +54,9 @@ pub(super) async fn find_awaited(
         }
     }
 
-    // A set may arrive just after its namespace, or at any time in a view that has had nothing to serve.
-    let created_at = declared.and_then(|it| Timestamp::from_millisecond(it.created_at.as_millis()).ok());
+    // A set may arrive just after a namespace that has not waited yet, or at any time in a view that has had nothing to serve.
+    let untouched = declared.filter(|it| it.updated_at == it.created_at);
+    let created_at = untouched.and_then(|it| Timestamp::from_millisecond(it.created_at.as_millis()).ok());
     if is_waiting || has_new_set && (created_at.is_some_and(is_recent) || is_empty(&path, client).await?) {
         return Ok(awaited);
     }
@@ -73,6 +75,14 @@ async fn is_empty(path: &NamespacePath, client: &OperatorClient) -> Result<bool,
         }
     }
     Ok(true)
+}
+
+/// When to look again at what `object` awaits. No watch triggers it when such a set is edited or deleted, which mostly
+/// happens soon after the first deploy.
+pub(super) fn recheck_delay(object: &ConfigNamespace) -> Duration {
+    let created_at = object.metadata.creation_timestamp.as_ref();
+    let age = created_at.map_or_default(|time| Timestamp::now().duration_since(time.0).unsigned_abs());
+    (age / 10).clamp(Duration::from_secs(1), Duration::from_secs(30))
 }
 
 fn has_keys(object: &ConfigNamespace) -> bool {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::ids::NamespacePath;
 use confman_api::listing::Paging;
+use confman_api::problem::{Problem, ProblemType};
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest, RESUBMIT_ANNOTATION};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
@@ -177,7 +178,14 @@ impl Repository {
         for place in PLACES {
             let path = NamespacePath::parse(&self.path(place)).expect("a path");
             let page = self.reader.list_effective_values(&path, &Paging::default()).await;
-            let items = page.expect("a view").items.into_iter().map(|item| json!(item));
+            // A view that awaits its first values gives a reader nothing.
+            let items = match page {
+                Err(error) if error.problem().and_then(Problem::kind) == Some(ProblemType::AwaitingValues) => {
+                    Vec::new()
+                }
+                page => page.expect("a view").items,
+            };
+            let items = items.into_iter().map(|item| json!(item));
             let view: Value = items
                 .map(|it| (it["key"].as_str().expect("a key").to_owned(), it["value"].clone()))
                 .collect();

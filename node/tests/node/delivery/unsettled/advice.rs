@@ -330,9 +330,9 @@ async fn revert_of_aborted_line_lets_the_next_edit_soak_as_usual() {
 #[tokio::test(flavor = "multi_thread")]
 async fn conflicting_revert_is_offered_and_its_resolution_is_reviewed() {
     let site = Site::new(json!({}), json!({})).await;
-    site.publish(PARENT, json!({FILE: "a=1\nb=1\n"})).await;
-    let harm = site.publish(PARENT, json!({FILE: "a=2\nb=2\n"})).await;
-    site.publish(PARENT, json!({FILE: "a=2 # why\nb=2\n"})).await;
+    site.publish(PARENT, json!({FILE: "a: 1\nb: 1\n"})).await;
+    let harm = site.publish(PARENT, json!({FILE: "a: 2\nb: 2\n"})).await;
+    site.publish(PARENT, json!({FILE: "a: 2 # why\nb: 2\n"})).await;
     let page = site.on_screen(&harm).await;
     let command = way_back(&page).expect("a way back is offered")["command"].to_string();
     assert!(command.contains(" --resolve"), "{command}");
@@ -349,7 +349,7 @@ async fn conflicting_revert_is_offered_and_its_resolution_is_reviewed() {
         .await;
     let ordinary = site.open(PARENT, changes(json!({FILE: "anything else\n"}))).await;
     assert_eq!(revert["state"], ordinary["state"]);
-    assert_served(&site, json!({FILE: "a=2 # why\nb=2\n"})).await;
+    assert_served(&site, json!({FILE: "a: 2 # why\nb: 2\n"})).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
