@@ -361,3 +361,28 @@ impl ConfigNamespace {
         self.spec.projections.iter().map(resolve).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn projection_is_effective_unless_it_was_accepted_without() {
+        let is_effective = |mut wanted: Value, accepted: Value| {
+            (wanted["configMapName"], wanted["format"]) = (json!("web"), json!("keys"));
+            let object = json!({"metadata": {}, "status": {"projections": accepted},
+                "spec": {"clusterRef": {"name": "demo"}, "path": "/shop", "projections": [wanted]}});
+            let object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
+            object.resolved_projections()[0].effective == Some(true)
+        };
+        let accepted = |effective: Value| json!([{"configMapName": "web", "format": "keys", "effective": effective}]);
+        assert!(is_effective(json!({}), json!([])));
+        assert!(is_effective(json!({}), accepted(json!(false))));
+        assert!(is_effective(json!({"effective": true}), accepted(Value::Null)));
+        assert!(!is_effective(json!({}), accepted(Value::Null)));
+        assert!(!is_effective(json!({"acceptDeploys": true}), json!([])));
+        assert!(is_effective(json!({"acceptDeploys": true}), accepted(json!(true))));
+    }
+}

@@ -135,6 +135,10 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting
     let status = object.status.take().unwrap_or_default();
     let progress = RolloutProgress::from_status(&status);
     (object.spec.projections, object.spec.watch) = (status.projections, status.watch);
+    for projection in &mut object.spec.projections {
+        // In a spec, an absent `effective` would mean true.
+        projection.effective.get_or_insert(false);
+    }
     (object.spec.rollout, object.spec.deletion_policy) = (status.rollout, status.deletion_policy);
     object.status = Some(ConfigNamespaceStatus {
         cluster_id: status.cluster_id,

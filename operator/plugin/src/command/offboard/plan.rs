@@ -93,7 +93,12 @@ pub(super) fn remove_rollout_settings(object: &ConfigNamespace) -> Option<JsonPa
         }
     }
     if spec.projections.iter().any(|projection| projection.rollout.is_some()) {
-        operations.push(add("/spec/projections", without_rollouts(&spec.projections)));
+        // Each stage's `ConfigMap` becomes a new projection, which must keep its view.
+        let mut projections = spec.projections.clone();
+        for projection in projections.iter_mut().filter(|it| !object.is_effective(it)) {
+            projection.effective = Some(false);
+        }
+        operations.push(add("/spec/projections", without_rollouts(&projections)));
     }
     operations.extend(spec.workflow.as_ref().and_then(remove_auto_undo));
     JsonPatch::new(object, operations)
