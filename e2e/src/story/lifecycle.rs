@@ -209,6 +209,8 @@ fn back_up(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 
 fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let (value, version) = demo.published.last().cloned().context("nothing was published")?;
+    let payments = demo.kubectl.get(NAMESPACE, "confignamespace", "payments")?;
+    let is_effective = payments.is_some_and(|it| it["status"]["projections"][0]["effective"] == true);
     let everything = "configsets,publishrequests,confignamespaces,confmanclusters";
     demo.run_as_admin(&["delete", everything, "--all"])?;
     let selector = "app.kubernetes.io/name=confman";
@@ -228,7 +230,17 @@ fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 
     // Apply the samples again, with `restoreFrom` added. This new cluster also gets `keepPlainHttp`.
     let restore_from = format!("  restoreFrom:\n    source: {}\n", backup_location());
-    demo.apply(&prepare_samples(demo, &restore_from)?)?;
+    let samples = prepare_samples(demo, &restore_from)?;
+    if !is_effective {
+        // The upgrade step for a projection that a release has made without inherited values.
+        let manifest = format!("{samples}/payments.yaml");
+        let text = std::fs::read_to_string(&manifest)?;
+        std::fs::write(
+            &manifest,
+            text.replace("format: json\n", "format: json\n      effective: false\n"),
+        )?;
+    }
+    demo.apply(&samples)?;
     await_ready(demo)?;
 
     await_value(demo, &value)?;
