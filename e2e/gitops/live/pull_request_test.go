@@ -399,7 +399,8 @@ func (c *cluster) checkLive(expected values) error {
 func (c *cluster) checkLiveIn(namespace string, expected values) error {
 	for key, value := range expected {
 		status, live := c.get("config/"+namespace+"/"+key, "text/plain")
-		if value == "" && status != http.StatusNotFound || value != "" && live != value {
+		isAwaited := status == http.StatusServiceUnavailable && strings.Contains(live, "problems/awaiting-values")
+		if value == "" && status != http.StatusNotFound && !isAwaited || value != "" && live != value {
 			return fmt.Errorf("%s serves %s as %q with status %d, not as %q", c.Namespace, key, live, status, value)
 		}
 	}
