@@ -13,9 +13,9 @@ use confman_translate::config_set::inherits;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 
-use crate::names::ClusterNames;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::stores::Stores;
+use crate::runtime::caches::view;
 
 /// A set that has to publish `key` before another set prunes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,20 +49,16 @@ struct Dependency<'a> {
 }
 
 impl<'a> Tree<'a> {
-    /// Builds the tree around `own`. Anyone can write any path into an object, so those of other Kubernetes namespaces
-    /// count only once the cluster has accepted them.
+    /// Builds the tree around `own`.
     pub(super) fn around(
         own: &ConfigNamespace,
         namespaces: &[Arc<ConfigNamespace>],
         sets: &'a [Arc<ConfigSetSummary>],
     ) -> Self {
-        let cluster = ClusterNames::referred_to_by(own);
+        let is_in_tree = view::in_tree_of(own);
         let (mut paths, mut isolated) = (BTreeMap::new(), BTreeSet::new());
         for object in namespaces {
-            let is_declared = object.status.as_ref().is_some_and(|status| status.revision.is_some());
-            let is_trusted = is_declared || object.metadata.namespace == own.metadata.namespace;
-            if is_trusted
-                && ClusterNames::referred_to_by(object) == cluster
+            if is_in_tree(object)
                 && let Ok(path) = NamespacePath::parse(&object.spec.path)
             {
                 isolated.extend((!object.spec.inherit).then(|| path.clone()));

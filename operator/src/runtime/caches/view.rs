@@ -11,8 +11,18 @@ use super::config_set_summary::ConfigSetSummary;
 use super::stores::Stores;
 use crate::names::ClusterNames;
 
-/// Returns the objects whose values `owner` inherits, with their paths. Anyone can write any path into an object, so
-/// those of other Kubernetes namespaces count only once the cluster has accepted them.
+/// Returns a test of whether an object is in the tree of `owner`. Anyone can write any path into an object, so those of
+/// other Kubernetes namespaces count only once the cluster has accepted them.
+pub(crate) fn in_tree_of(owner: &ConfigNamespace) -> impl Fn(&ConfigNamespace) -> bool {
+    let cluster = ClusterNames::referred_to_by(owner);
+    move |other| {
+        let is_declared = other.status.as_ref().is_some_and(|status| status.revision.is_some());
+        let is_trusted = is_declared || other.metadata.namespace == owner.metadata.namespace;
+        is_trusted && ClusterNames::referred_to_by(other) == cluster
+    }
+}
+
+/// Returns the objects whose values `owner` inherits, with their paths.
 pub(crate) fn ancestors(owner: &ConfigNamespace, stores: &Stores) -> Vec<(NamespacePath, Arc<ConfigNamespace>)> {
     let Some(path) = NamespacePath::parse(&owner.spec.path)
         .ok()
@@ -20,13 +30,10 @@ pub(crate) fn ancestors(owner: &ConfigNamespace, stores: &Stores) -> Vec<(Namesp
     else {
         return Vec::new();
     };
-    let cluster = ClusterNames::referred_to_by(owner);
-    let candidates = stores.namespaces.state_filter(|other| {
-        let is_declared = other.status.as_ref().is_some_and(|status| status.revision.is_some());
-        owner.spec.path.starts_with(&other.spec.path)
-            && (is_declared || other.metadata.namespace == owner.metadata.namespace)
-            && ClusterNames::referred_to_by(other) == cluster
-    });
+    let is_in_tree = in_tree_of(owner);
+    let candidates = stores
+        .namespaces
+        .state_filter(|other| owner.spec.path.starts_with(&other.spec.path) && is_in_tree(other));
     let with_path = |other: Arc<ConfigNamespace>| Some((NamespacePath::parse(&other.spec.path).ok()?, other));
     let mut found: Vec<_> = candidates.into_iter().filter_map(with_path).collect();
 
